@@ -1,14 +1,18 @@
 //! Notices that another program has written to a segment, whose cached bytes the node trusts.
 //!
 //! A file that this process does not append to must keep its size and its ctime. One that it
-//! appends to is watched ([`FileSlot::begin_growth`]), and is not trusted while another program has
-//! it open. After an edit, each byte is verified at its next read.
+//! appends to is watched ([`FileSlot::watch`]), and is not trusted while another program has it
+//! open. After an edit, each byte is verified at its next read.
 //!
-//! [`FileSlot::begin_growth`]: crate::disk::FileSlot::begin_growth
+//! [`FileSlot::watch`]: crate::disk::FileSlot::watch
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 
+use gofka_core::ids::Offset;
+use gofka_core::record::BatchHeader;
+
+use crate::disk::Watch;
 use crate::segment::Segment;
 
 /// What a write changes about a file.
@@ -20,46 +24,44 @@ pub(crate) struct Stamp {
 }
 
 impl Segment {
-    /// Before a read that does not verify what it returns.
+    /// Before a read that does not verify what it returns. It usually makes one system call.
     pub(crate) fn distrust_if_edited(&self) {
         if self.log.may_be_edited() {
             self.verified.distrust_all();
         }
 
-        if !(self.log.is_growing() && self.log.is_watched())
+        if self.log.watch_state() != Watch::On
             && let Ok(Ok(file)) = self.log.file().map(|file| file.metadata())
         {
             self.compare_stamp(&file);
         }
     }
 
+    /// Damage can change a base offset, which no checksum covers. `header` should begin at `next`.
+    pub(crate) fn distrust_unknown_gap(&self, next: Option<Offset>, header: &BatchHeader) {
+        if next.is_some_and(|next| next != header.base_offset) && self.spans.lock().is_none() {
+            self.verified.distrust_all();
+        }
+    }
+
     /// Whether an append would go to a file that another program has removed or replaced. That ends
-    /// its growth, so a growing file needs no system call.
+    /// a watch, so a watched file needs no system call.
     #[inline]
     pub(crate) fn has_lost_its_name(&self) -> bool {
-        !self.log.is_growing() && self.is_open_without_name()
+        self.log.watch_state() == Watch::Off && self.is_open_without_name()
     }
 
     /// Before the first append after a pause.
     #[cold]
     pub(crate) fn begin_watch(&self) {
         self.look_for_edit();
-        self.log.begin_growth();
+        self.log.watch();
     }
 
-    /// Notes a file that had no append since the last look. The active segment keeps its watch if
-    /// there are enough, because a new watch would miss a program that has opened the file before.
+    /// Gives up the watch of a file that had no append since the last look.
     pub(crate) fn end_watch_if_idle(&self) {
-        if self.log.is_growing() {
-            if !self.look_for_edit() {
-                return;
-            }
-            self.log.end_growth();
-        }
-
-        if self.offsets.is_growing() {
-            self.log.unwatch_if_scarce();
-        } else {
+        if self.log.watch_state() != Watch::Off && self.look_for_edit() {
+            self.distrust_if_edited();
             self.log.unwatch();
         }
     }
@@ -79,7 +81,7 @@ impl Segment {
         }
 
         let has_grown = last.is_some_and(|last| last.len < stamp.len);
-        if !has_grown || !self.log.is_growing() {
+        if !has_grown || self.log.watch_state() == Watch::Off {
             self.verified.distrust_all();
         }
         false
@@ -169,9 +171,33 @@ mod tests {
         assert!(!is_served(&log));
     }
 
+    #[test]
+    fn a_base_offset_that_has_changed_unnoticed_is_not_sent_from_the_file() {
+        let one = batch(&"v".repeat(300), 1);
+        let size = one.header.size();
+        for (from, count) in [(0, 3), (1, 2), (2, 1)] {
+            let home = home();
+            let (_dirs, log) = home.open();
+            for _ in 0..100 {
+                append(&log, &one);
+            }
+            assert!(is_served(&log));
+
+            // Neither the watch nor the file's time shows a write with the node's own descriptor.
+            let file = log.segment_at(Offset(0)).unwrap().log.file().unwrap();
+            file.write_all_at(&70_i64.to_be_bytes(), 2 * size as u64).unwrap();
+
+            let read = log.read(Offset(from), count * size, Offset(100), true);
+            let Ok(records) = read.map(|read| read.records) else { continue };
+            assert!(records.len() < count * size || !records.is_warm(), "from {from}");
+            assert!(records.load().unwrap_or_default().len() < count * size, "from {from}");
+        }
+    }
+
     #[cfg(all(target_os = "linux", not(feature = "portable")))]
     mod watched {
         use super::*;
+        use crate::disk::Watch;
 
         #[test]
         fn records_that_follow_a_replacement_of_the_file_survive_a_kill() {
@@ -224,6 +250,7 @@ mod tests {
 
                 let segment = log.segment_at(Offset(0)).unwrap();
                 let open = File::options().write(true).open(segment.log.path()).unwrap();
+                drop(File::open(segment.log.path()).unwrap());
                 append(&log, &batch("later", 1));
                 // Neither another reader nor the node's own descriptors end the distrust.
                 assert!(is_served(&log));
@@ -278,20 +305,18 @@ mod tests {
         }
 
         #[test]
-        fn a_file_is_watched_until_it_is_sealed_and_idle() {
+        fn a_file_is_watched_only_while_it_grows() {
             let home = home();
             let (_dirs, log) = home.open();
             append(&log, &batch("value", 1));
-            let file = &log.segment_at(Offset(0)).unwrap().log;
-            let after_look = || {
-                log.find_removed_segments();
-                (file.is_growing(), file.is_watched())
-            };
+            let segment = log.segment_at(Offset(0)).unwrap();
 
-            assert_eq!([after_look(), after_look()], [(true, true), (false, true)]);
+            log.find_removed_segments();
+            assert_eq!(segment.log.watch_state(), Watch::On);
+            log.find_removed_segments();
+            assert_eq!(segment.log.watch_state(), Watch::Off);
             append(&log, &batch("later", 1));
-            log.roll().unwrap();
-            assert_eq!([after_look(), after_look()], [(true, true), (false, false)]);
+            assert_eq!(segment.log.watch_state(), Watch::On);
         }
     }
 }

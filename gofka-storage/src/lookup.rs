@@ -70,6 +70,7 @@ impl Segment {
                 return Ok(if is_good { Found::Sure(None) } else { Found::Unsure });
             };
             let header = &placed.header;
+            self.distrust_unknown_gap(known, header);
             match (entry, known) {
                 (None, _) => self.check_empty(&placed)?,
                 (Some(entry), None) if self.offset_of(entry) < header.base_offset => {
@@ -246,6 +247,7 @@ impl Segment {
                 self.check_entry(entry, next.as_ref())?;
             }
             let Some(placed) = next else { break };
+            self.distrust_unknown_gap(last.1, &placed.header);
             if placed.header.last_offset() >= up_to || placed.end() > limit {
                 last.1 = last.1.or(Some(placed.header.base_offset));
                 break;

@@ -5,7 +5,7 @@
 //! to undo damage.
 
 use crate::damage::Spans;
-use crate::disk::{Disk, FileSlot};
+use crate::disk::{Disk, FileSlot, Watch};
 use crate::edits::Stamp;
 use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
@@ -230,7 +230,7 @@ impl Segment {
     /// file is as before, as far as the disk lets it.
     pub(crate) fn write(&self, slices: &mut [IoSlice<'_>]) -> Result<(), StorageError> {
         let file = self.log.file().or_else(|error| self.replace_removed_file(error))?;
-        if !self.log.is_growing() {
+        if self.log.watch_state() == Watch::Off {
             self.begin_watch();
         }
 

@@ -19,6 +19,7 @@ pub(crate) use platform::{
     stream_into_page_cache,
 };
 pub use power_loss::PowerLoss;
+pub(crate) use watch::Watch;
 pub use write_probe::WriteProbe;
 
 use crate::error::StorageError;

@@ -3,6 +3,8 @@
 //! Both modules have the same functions. Called only by `disk`.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
+mod lease;
+#[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod page_cache;
@@ -14,4 +16,4 @@ mod writers;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use {linux::*, page_cache::page_cache_id, writers::*};
+pub(crate) use {lease::is_only_descriptor, linux::*, page_cache::page_cache_id, writers::*};

@@ -75,8 +75,8 @@ pub(crate) fn watch_writers(_slot: &Arc<FileSlot>) -> Option<i32> {
 
 pub(crate) fn unwatch_writers(_slot: &FileSlot, _id: i32) {}
 
-pub(crate) fn are_watches_scarce() -> bool {
-    false
-}
-
 pub(crate) fn report_writers() {}
+
+pub(crate) fn is_only_descriptor(_file: &File) -> bool {
+    true
+}

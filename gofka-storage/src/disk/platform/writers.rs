@@ -71,11 +71,6 @@ pub(crate) fn unwatch_writers(slot: &FileSlot, id: i32) {
     }
 }
 
-/// Whether half of this process's watches are in use.
-pub(crate) fn are_watches_scarce() -> bool {
-    WATCHER.as_ref().is_ok_and(|watcher| watcher.slots.lock().len() > watcher.slots_max / 2)
-}
-
 /// Returns once all events that have happened so far are reported.
 pub(crate) fn report_writers() {
     let Ok(watcher) = &*WATCHER else { return };
@@ -109,7 +104,7 @@ impl Watcher {
             return Err(io::Error::other(format!("{} files are watched", self.slots_max)));
         }
 
-        let events = WatchFlags::OPEN | WatchFlags::CLOSE | MAY_LOSE_NAME;
+        let events = WatchFlags::OPEN | WatchFlags::CLOSE_WRITE | MAY_LOSE_NAME;
         let id = inotify::add_watch(&self.inotify, slot.path(), events)?;
         self.slots.lock().insert(id, Arc::downgrade(slot));
         Ok(id)
@@ -162,8 +157,6 @@ impl Watcher {
             slot.note_opened();
         } else if events.contains(ReadFlags::CLOSE_WRITE) {
             slot.note_closed_writer();
-        } else if events.contains(ReadFlags::CLOSE_NOWRITE) {
-            slot.note_closed_reader();
         } else {
             // The next read or append then looks at the file.
             slot.unwatch();
