@@ -60,6 +60,7 @@ impl Segment {
 
     /// Gives up the watch of a file that had no append since the last look.
     pub(crate) fn end_watch_if_idle(&self) {
+        self.log.note_look();
         if self.log.watch_state() != Watch::Off && self.look_for_edit() {
             self.distrust_if_edited();
             self.log.unwatch();
@@ -257,6 +258,8 @@ mod tests {
                 std::fs::read(segment.log.path()).unwrap();
                 segment.log.close();
                 log.verify(Offset(0)..Offset(2), &|_| true).unwrap();
+                segment.log.note_look();
+                segment.log.note_look();
                 assert!(is_served(&log));
 
                 open.write_all_at(b"X", batch("value", 1).header.size() as u64 - 3).unwrap();
@@ -266,7 +269,7 @@ mod tests {
         }
 
         #[test]
-        fn the_trust_returns_when_a_reader_has_closed_the_file() {
+        fn the_trust_returns_two_looks_after_a_reader_has_closed_the_file() {
             let home = home();
             let (_dirs, log) = home.open();
             append(&log, &batch("value", 1));
@@ -275,6 +278,11 @@ mod tests {
             let open = File::open(segment.log.path()).unwrap();
             assert!(segment.log.may_be_edited());
             drop(open);
+            for _ in 0..2 {
+                assert!(segment.log.may_be_edited());
+                append(&log, &batch("later", 1));
+                log.find_removed_segments();
+            }
             assert!(!segment.log.may_be_edited());
         }
 

@@ -223,7 +223,16 @@ impl Segment {
             u64::from(entry.position) <= limit && self.base.plus(i64::from(entry.relative)) < up_to
         })?;
         let entry = entry.filter(|entry| u64::from(entry.position) > first.position);
-        self.end_of_range(first, limit, up_to, entry)
+        let found = self.end_of_range(first, limit, up_to, entry)?;
+        let is_last_unseen = entry.is_some_and(|entry| u64::from(entry.position) == found.0);
+        if !is_last_unseen || !self.offsets.is_growing() {
+            return Ok(found);
+        }
+
+        // A follower would take a wrong offset in the last batch for a gap.
+        let earlier = self.offsets.last_where(|entry| u64::from(entry.position) < found.0)?;
+        let earlier = earlier.filter(|entry| u64::from(entry.position) > first.position);
+        self.end_of_range(first, limit, up_to, earlier)
     }
 
     /// The same, looked for from the batch that `entry` names on.

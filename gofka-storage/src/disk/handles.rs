@@ -77,7 +77,7 @@ impl FileSlot {
             if self.retired.load(Ordering::Acquire) {
                 return Err(StorageError::io(&self.path, io::ErrorKind::NotFound.into()));
             }
-            let file = Arc::new(self.disk.open(&self.path, create)?);
+            let file = Arc::new(self.open_as_own(|| self.disk.open(&self.path, create))?);
             *open = Some(Arc::clone(&file));
             file
         };

@@ -2,7 +2,9 @@
 
 use std::fs::File;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+
+use parking_lot::Mutex;
 
 use super::{FileSlot, platform};
 
@@ -24,10 +26,27 @@ pub(super) struct Writers {
     /// The slot has closed its own descriptor, which the system reports too.
     pub(super) expects_own_close: AtomicBool,
     has_edit: AtomicBool,
-    /// Rises when a program may have opened the file. The system merges events, so it is no count.
-    openings: AtomicU32,
-    /// A value of `openings` at which no other program had the file open.
-    alone_at: AtomicU32,
+    others: Mutex<Others>,
+}
+
+/// Whether other programs have the file open. Events cannot tell, because the system merges them.
+///
+/// Asking the kernel can fail another program's non-blocking `open` in that very moment. A program
+/// such as `tar` is likely to open the file again, so the question waits for a pause.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Others {
+    #[default]
+    None,
+    /// The kernel can be asked.
+    Unknown,
+    /// A program has opened the file since the last look.
+    #[cfg_attr(
+        any(not(target_os = "linux"), feature = "portable"),
+        expect(dead_code, reason = "nothing is watched")
+    )]
+    Recent,
+    /// A program had opened it before the last look.
+    Earlier,
 }
 
 impl FileSlot {
@@ -43,7 +62,7 @@ impl FileSlot {
     pub(crate) fn watch(self: &Arc<Self>) {
         self.writers.expects_own_close.store(false, Ordering::Release);
         let id = platform::watch_writers(self).unwrap_or(UNAVAILABLE);
-        self.writers.openings.fetch_add(1, Ordering::AcqRel);
+        *self.writers.others.lock() = Others::Unknown;
         self.writers.id.store(id, Ordering::Release);
     }
 
@@ -54,12 +73,22 @@ impl FileSlot {
         }
 
         platform::unwatch_writers(self, id);
-        if !self.writers.is_known_alone() {
+        if *self.writers.others.lock() != Others::None {
             self.writers.has_edit.store(true, Ordering::Release);
         }
     }
 
-    /// Whether another program has the file open, or has closed it as a writer since the last call.
+    /// To be called every few seconds.
+    pub(crate) fn note_look(&self) {
+        let mut others = self.writers.others.lock();
+        *others = match *others {
+            Others::None => Others::None,
+            Others::Recent => Others::Earlier,
+            Others::Earlier | Others::Unknown => Others::Unknown,
+        };
+    }
+
+    /// Whether another program may have the file open, or has written to it since the last call.
     pub(crate) fn may_be_edited(self: &Arc<Self>) -> bool {
         let is_shared = self.watch_state() == Watch::On && self.is_open_elsewhere();
 
@@ -69,46 +98,53 @@ impl FileSlot {
 
     fn is_open_elsewhere(self: &Arc<Self>) -> bool {
         platform::report_writers();
-        if self.writers.is_known_alone() {
-            return false;
+        let others = *self.writers.others.lock();
+        if others != Others::Unknown {
+            return others != Others::None;
         }
 
-        let openings = self.writers.openings.load(Ordering::Acquire);
         if !self.file().is_ok_and(|file| platform::is_only_descriptor(&file)) {
             return true;
         }
 
-        // A writer may have closed the file just now.
+        // A program may have closed the file just before, or opened it just after.
         platform::report_writers();
-        self.writers.alone_at.store(openings, Ordering::Release);
-        false
+        let mut others = self.writers.others.lock();
+        if *others == Others::Unknown {
+            *others = Others::None;
+        }
+        *others != Others::None
     }
 
-    /// A second descriptor for `file`, which bypasses the page cache, if the file system can. It
-    /// does not count as another program's.
+    /// A second descriptor for `file`, which bypasses the page cache, if the file system can.
     pub(crate) fn open_direct(self: &Arc<Self>, file: &File) -> Option<File> {
-        if self.watch_state() != Watch::On || self.is_open_elsewhere() {
-            return platform::open_direct(file);
+        if self.watch_state() == Watch::On {
+            // Afterwards the kernel would report this descriptor too.
+            self.is_open_elsewhere();
+        }
+        self.open_as_own(|| platform::open_direct(file).ok_or(())).ok()
+    }
+
+    /// Runs `open`, which does not count as another program's opening.
+    pub(super) fn open_as_own<E>(&self, open: impl FnOnce() -> Result<File, E>) -> Result<File, E> {
+        if self.watch_state() != Watch::On {
+            return open();
         }
 
-        let alone_at = self.writers.alone_at.load(Ordering::Acquire);
-        let direct = platform::open_direct(file)?;
         platform::report_writers();
-        self.writers.alone_at.store(alone_at.wrapping_add(1), Ordering::Release);
-        Some(direct)
-    }
-}
+        let before = *self.writers.others.lock();
+        let file = open()?;
 
-impl Writers {
-    fn is_known_alone(&self) -> bool {
-        self.openings.load(Ordering::Acquire) == self.alone_at.load(Ordering::Acquire)
+        platform::report_writers();
+        *self.writers.others.lock() = before;
+        Ok(file)
     }
 }
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 impl FileSlot {
     pub(super) fn note_opened(&self) {
-        self.writers.openings.fetch_add(1, Ordering::AcqRel);
+        *self.writers.others.lock() = Others::Recent;
     }
 
     /// The system has dropped events.

@@ -18,20 +18,16 @@ const F_SETSIG: c_int = 10;
 /// The end of a lease resets the file's signal, which must not happen during another call.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// Whether no process has another descriptor or mapping of `file`. Also true if the kernel cannot
+/// Whether no process has another descriptor or mapping of `file`. False if the kernel cannot
 /// tell, as for another user's file.
 pub(crate) fn is_only_descriptor(file: &File) -> bool {
     let _alone = ONE_AT_A_TIME.lock();
 
     // A program that opens the file during the lease waits for its end, and this process gets a
     // signal. The default, SIGIO, would end the process. SIGURG is ignored.
-    let leased = control(file, F_SETSIG, libc::SIGURG)
-        .and_then(|()| control(file, libc::F_SETLEASE, libc::F_WRLCK));
-
-    match leased {
-        Ok(()) => control(file, libc::F_SETLEASE, libc::F_UNLCK).is_ok(),
-        Err(error) => error.kind() != io::ErrorKind::WouldBlock,
-    }
+    control(file, F_SETSIG, libc::SIGURG).is_ok()
+        && control(file, libc::F_SETLEASE, libc::F_WRLCK).is_ok()
+        && control(file, libc::F_SETLEASE, libc::F_UNLCK).is_ok()
 }
 
 fn control(file: &File, command: c_int, argument: c_int) -> io::Result<()> {
