@@ -139,6 +139,16 @@ spec:
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: gofka
+  # A service mesh encrypts only the ports that a headless Service declares.
+  ports:
+    - name: tcp-kafka
+      port: 9092
+    - name: tcp-tls
+      port: 9094
+    - name: tcp-http
+      port: 8080
+    - name: tcp-internal
+      port: 19093
 ---
 # Clients bootstrap at gofka:9092, and then connect to each node by its own name.
 apiVersion: v1

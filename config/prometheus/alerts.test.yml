@@ -453,7 +453,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: gofka, instance: one}
             exp_annotations:
-              summary: one has found 2 missing or corrupt objects.
+              summary: one has found 2 objects that cannot be read.
               runbook: docs/guides/alerts.md#gofkaobjectsdamaged
       - alertname: GofkaStoreUnusable
         eval_time: 9m

@@ -185,7 +185,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has found {{ $value }} missing or corrupt objects."
+          summary: "{{ $labels.instance }} has found {{ $value }} objects that cannot be read."
           runbook: docs/guides/alerts.md#gofkaobjectsdamaged
 
       - alert: GofkaStoreUnusable

@@ -165,8 +165,11 @@ fn time_or_size(text: &str) {
 fn providers(input: &[u8]) {
     let Ok(pairs) = properties::parse(&encoding::text(input)) else { return };
     let settings: BTreeMap<String, String> = pairs.into_iter().collect();
-    let sources =
-        Sources { file: &|_| Ok(input.to_vec()), variable: &|name| Some(name.to_owned()) };
+    let sources = Sources {
+        file: &|_| Ok(input.to_vec()),
+        real_path: &|path| Ok(path.into()),
+        variable: &|name| Some(name.to_owned()),
+    };
     let providers = Providers::new(&settings, sources);
     let no_settings = BTreeMap::new();
     let no_providers = Providers::new(&no_settings, sources);

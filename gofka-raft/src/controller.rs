@@ -190,6 +190,13 @@ impl Controller {
         self.inner.node.image()
     }
 
+    /// Whether the cluster has or enforces ACLs. It costs less than [`Controller::image`].
+    #[inline]
+    pub fn uses_acls(&self) -> bool {
+        let image = self.inner.node.images.borrow();
+        !image.acls.is_empty() || image.trust.policy.enforces_acls
+    }
+
     /// Topics that were deleted since the last snapshot.
     pub fn removed_topics(&self) -> RemovedTopics {
         self.inner.removed.clone()

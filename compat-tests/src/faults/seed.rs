@@ -20,6 +20,11 @@ impl Seed {
         (mixed ^ (mixed >> 31)) % limit.max(1)
     }
 
+    /// One of `items`, which must not be empty.
+    pub fn choose<T: Copy>(&mut self, items: &[T]) -> T {
+        items[self.below(items.len() as u64) as usize]
+    }
+
     /// A time of at least `least` and less than `most`.
     pub fn between(&mut self, least: Duration, most: Duration) -> Duration {
         let spread = most.saturating_sub(least).as_micros() as u64;

@@ -13,6 +13,7 @@ pub(super) const ACTIONLINT: Package = Package { name: "actionlint", version: "1
 pub(super) const MINIO: Package = Package { name: "minio-server", version: "2025.01.20.14.49.07" };
 pub(super) const SEAWEEDFS: Package = Package { name: "seaweedfs", version: "4.18" };
 pub(super) const HELM: Package = Package { name: "kubernetes-helm", version: "4.2.0" };
+pub(super) const NGINX: Package = Package { name: "nginx", version: "1.31.1" };
 pub(super) const POSTGRESQL: Package = Package { name: "postgresql", version: "18.6" };
 pub(super) const OLDEST_RUST: Package =
     Package { name: "rust", version: env!("CARGO_PKG_RUST_VERSION") };
@@ -25,6 +26,11 @@ pub fn oldest_rust(program: &str) -> PathBuf {
 /// The directory of PostgreSQL's programs.
 pub fn postgresql() -> PathBuf {
     POSTGRESQL.home().join("prefix/bin")
+}
+
+/// A current nginx, which sends HTTP/1.1 to its upstream servers.
+pub fn nginx() -> PathBuf {
+    NGINX.home().join("prefix/sbin/nginx")
 }
 
 /// Helm, which lints and renders the chart.

@@ -36,7 +36,7 @@ pub use azurite::script as azurite;
 pub use cargo_deny::program as cargo_deny;
 pub use chromium::PROGRAM as CHROMIUM;
 pub use conda::{
-    actionlint, docker_compose, helm, minio, oldest_rust, postgresql, seaweedfs, shellcheck,
+    actionlint, docker_compose, helm, minio, nginx, oldest_rust, postgresql, seaweedfs, shellcheck,
 };
 pub use connect::{plugins as connect_plugins, source as connect_source};
 pub use docker_guest::directory as docker_guest;
@@ -142,6 +142,8 @@ pub enum Tool {
     Azurite,
     /// A database server.
     Postgresql,
+    /// A current nginx.
+    Nginx,
     /// The Rust of `rust-version` in `Cargo.toml`.
     OldestRust,
     /// A browser.
@@ -240,6 +242,7 @@ impl Tool {
             Self::SeaweedFs => system("curl").and_then(|()| conda::SEAWEEDFS.install()),
             Self::Azurite => azurite::install(),
             Self::OldestRust => conda::OLDEST_RUST.install(),
+            Self::Nginx => conda::NGINX.install(),
             Self::Postgresql => conda::POSTGRESQL.install(),
             Self::Chromium => chromium::install(),
             Self::Image => system("nc").and_then(|()| conda::DOCKER_COMPOSE.install()),

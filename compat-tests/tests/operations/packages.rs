@@ -254,6 +254,11 @@ fn services_and_the_budget_are_about_the_pods() {
     let service = manifests.iter().find(names).expect("what gives the pods their names");
     assert_eq!(service["spec"]["clusterIP"], "None");
     assert_eq!(service["spec"]["publishNotReadyAddresses"], true);
+
+    let declared = elements(&service["spec"]["ports"]).iter().map(|port| &port["port"]);
+    let ports = elements(&template["spec"]["containers"][0]["ports"]).iter();
+    let mut missing = ports.map(|port| &port["containerPort"]);
+    assert_eq!(missing.find(|port| declared.clone().all(|known| known != *port)), None);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests of TLS, authentication and authorization with real clients.
 
+mod acl_enforcement;
 mod anonymous_tls;
 mod certificate_files;
 mod certificate_kinds;
@@ -11,6 +12,7 @@ mod first_user;
 mod logins;
 mod node_identity;
 mod oauth_logins;
+mod proxies;
 mod registry_access;
 mod renewed_logins;
 mod revoked_logins;

@@ -115,6 +115,7 @@ fn apply(trust: &mut Trust, change: TrustChange) -> Result<(), &'static str> {
         TrustChange::SwitchAuthority(members) => switch_authority(trust, members)?,
         TrustChange::OpenTlsListener => policy.has_tls_listener = true,
         TrustChange::SetPlainAccess(plain) => policy.plain = plain,
+        TrustChange::EnforceAcls(is_on) => policy.enforces_acls = is_on,
     }
     Ok(())
 }

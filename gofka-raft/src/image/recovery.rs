@@ -12,7 +12,8 @@ use crate::decisions::RECOVERY_FEATURE;
 
 /// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
 const LIMITED_WAITS_LEVEL: i16 = 2;
-/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`] and `ReturnLeaders`.
+/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`] and `ReturnLeaders`,
+/// and knows `TrustPolicy::enforces_acls`.
 const HANDOVERS_LEVEL: i16 = 3;
 
 impl BrokerImage {
@@ -33,6 +34,11 @@ impl MetadataImage {
         let supports = |range: &(i16, i16)| range.1 >= LIMITED_WAITS_LEVEL;
         let mut all = self.brokers.values().map(|broker| broker.features.get(RECOVERY_FEATURE));
         self.compares_logs() && all.all(|range| range.is_some_and(supports))
+    }
+
+    /// Whether all brokers run a release that has `gofka acl enforce`.
+    pub fn can_enforce_acls(&self) -> bool {
+        self.brokers.values().all(|broker| broker.coordinates_handovers())
     }
 
     /// All partitions without a leader.

@@ -61,6 +61,9 @@ pub struct TrustPolicy {
     pub has_tls_listener: bool,
     /// Which clients plaintext listeners serve.
     pub plain: PlainAccess,
+    /// Every client needs an Allow ACL. Releases up to 0.5.0 ignore this field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub enforces_acls: bool,
 }
 
 /// A certificate authority. It signs only for nodes.

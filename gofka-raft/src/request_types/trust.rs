@@ -56,4 +56,6 @@ pub enum TrustChange {
     OpenTlsListener,
     /// Plain listeners are closed, or opened again.
     SetPlainAccess(PlainAccess),
+    /// Whether every client needs an Allow ACL.
+    EnforceAcls(bool),
 }

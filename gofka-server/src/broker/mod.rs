@@ -9,6 +9,7 @@ mod endpoints;
 mod fault_injection;
 mod health;
 mod options;
+mod other_ports;
 mod panics;
 mod published_port;
 mod remote_metrics;

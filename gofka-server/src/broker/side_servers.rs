@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use gofka_assembly::{Broker, Common, InternalPort, RunError, Served};
+use gofka_assembly::{Broker, Common, InternalPort, OtherPorts, RunError, Served};
 use gofka_config::{Address, PortChoice, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_listeners::internal_listener::InternalServer;
@@ -15,6 +15,7 @@ use gofka_raft::image::trust::Encryption;
 use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::other_ports::SidePorts;
 use super::{endpoints, state_metrics};
 use crate::http::{self, BoundPort, Pages, Port};
 
@@ -135,6 +136,8 @@ pub(super) struct SideServers {
     http: HttpServers,
     pub(super) internal_address: String,
     internal: InternalServer,
+    /// The broker has only a weak reference, because the pages refer to the broker.
+    ports: Arc<dyn OtherPorts>,
 }
 
 /// The HTTP servers of `http.addr` and `registry.addr`.
@@ -153,8 +156,26 @@ struct HttpServer {
 }
 
 impl SideServers {
-    pub(super) fn new(http: HttpServers, port: &InternalPort, internal: InternalServer) -> Self {
-        Self { http, internal_address: port.address.to_string(), internal }
+    pub(super) fn new(
+        http: HttpServers,
+        pages: &Pages,
+        port: &InternalPort,
+        internal: InternalServer,
+    ) -> Self {
+        let servers = [(Port::Pages, &http.pages), (Port::Registry, &http.registry)].into_iter();
+        let bound = servers.filter_map(|(kind, server)| Some((kind, server.as_ref()?.bound)));
+        let ports = Arc::new(SidePorts::new(pages.clone(), bound.collect(), port));
+
+        Self { http, internal_address: port.address.to_string(), internal, ports }
+    }
+
+    /// Logs the warnings about these ports, and lets `broker` describe them to commands.
+    pub(super) fn report_to(&self, broker: &Broker) {
+        let _ = broker.other_ports.set(Arc::downgrade(&self.ports));
+
+        for warning in self.ports.warnings() {
+            log::warn!("{warning}");
+        }
     }
 
     /// The address of `http.addr`, unless that is turned off.

@@ -107,7 +107,7 @@ impl Running {
         }
         sockets.warn(&config, &port);
 
-        let side_servers = SideServers::new(http, &port, internal);
+        let side_servers = SideServers::new(http, &pages, &port, internal);
         let endpoints = endpoints::advertised(&config, &ports).await;
         let hint = endpoints::first_command(&endpoints);
         let broker =
@@ -128,6 +128,7 @@ impl Running {
         // A client that gets a response on the Kafka port may use the registry next.
         pages.open_registry(broker.schemas.router.clone());
         guard.serve(broker.controller.clone());
+        side_servers.report_to(&broker);
         if let Some(faults) = &mut faults {
             faults.attach(&broker);
             pages.inject_faults(&broker);
@@ -178,7 +179,7 @@ impl Running {
         let links = Arc::new(ClusterLinks { controller: controller.clone(), calls, epoch });
         pages.open_registry(Router::new(controller.clone(), links, None));
         guard.serve(controller.clone());
-        let side_servers = SideServers::new(http, &port, internal);
+        let side_servers = SideServers::new(http, &pages, &port, internal);
         let ready_line = format!(
             "gofka controller is listening on {}; data in {}; {}",
             side_servers.internal_address,

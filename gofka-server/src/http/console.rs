@@ -37,6 +37,7 @@ pub fn access_of(setting: &str) -> Option<ConsoleAccess> {
         "local" => Some(ConsoleAccess::Local),
         "localhost" => Some(ConsoleAccess::Localhost),
         "all" => Some(ConsoleAccess::All),
+        "login" => Some(ConsoleAccess::Login),
         _ => None,
     }
 }
@@ -101,6 +102,11 @@ impl Console {
         pages.guard.decide(Identity::Anonymous, peer, open)
     }
 
+    /// Whether a request with these headers gets in without credentials.
+    pub(super) fn is_open_to(&self, pages: &Pages, peer: Peer, headers: &HeaderMap) -> bool {
+        matches!(self.without_login(pages, peer, headers), Ok(Some(_)))
+    }
+
     /// The routes below `/console`.
     pub(super) fn router(&self, pages: &Pages) -> Router {
         let admission = middleware::from_fn_with_state((self.clone(), pages.clone()), admit);
@@ -119,6 +125,11 @@ impl Console {
         let is_admitted = self.admits_anonymous(pages, peer, headers);
         if can_authenticate {
             return Ok(self.listeners.anonymous().filter(|_| is_admitted));
+        }
+        if self.access == ConsoleAccess::Login {
+            let why = "the console requires a user, because the node has console.access=login. \
+                       Create one with gofka user add";
+            return Err(Refusal::new(StatusCode::FORBIDDEN, why));
         }
         if !is_admitted {
             let why = "the console shows every record, so it is only available at localhost on \

@@ -5,6 +5,7 @@
 //! `/health/live` and `/health/ready` are for orchestrators, and `/` lists the pages. `guard.rs`
 //! controls access.
 
+mod anonymous_access;
 #[cfg(feature = "commands")]
 pub mod console;
 mod guard;

@@ -55,6 +55,7 @@ has users, `console.access` decides who may use them:
 - `localhost`: browsers on any machine that address it in that way, for example through the
   published port of a container.
 - `all`: everyone who can reach the port.
+- `login`: nobody. Once there are users, browsers on the broker's machine must authenticate too.
 
 Once the cluster has users, a browser on another machine is redirected to HTTPS and must send a user
 name and a password (HTTP Basic). The console then sends its Kafka requests as that user, so the

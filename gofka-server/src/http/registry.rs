@@ -29,7 +29,7 @@ use tokio::time::timeout;
 
 use super::guard::{Guard, Refusal};
 use super::kafka_listeners::KafkaListeners;
-use super::registry_access::{Arrival, admit};
+use super::registry_access::{Arrival, admit, admits_anonymous};
 use super::tls::{Accepted, Peer};
 use crate::faults;
 
@@ -70,6 +70,11 @@ impl Registry {
         let bodies = Semaphore::new(BODIES_BYTES_MAX).into();
         let (responses, router) = (Semaphore::new(RESPONSES_BYTES_MAX).into(), Arc::default());
         Self { guard, listeners, metrics, router, faulty_broker: Arc::default(), bodies, responses }
+    }
+
+    pub(super) fn admits_anonymous(&self, peer: Peer) -> bool {
+        let image = self.guard.image();
+        image.is_ok_and(|image| admits_anonymous(&self.guard, &self.listeners, peer, &image))
     }
 
     /// The TLS settings with which `registry.addr` asks for client certificates, if it does.

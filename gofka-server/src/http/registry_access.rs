@@ -10,6 +10,7 @@ use gofka_auth::access::{Action, Identity};
 use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
 use gofka_config::{Address, Role, SecurityProtocol};
+use gofka_core::config::broker_setting;
 use gofka_node::metrics::{CERTIFICATE_LOGIN, HTTP_LOGIN};
 use gofka_raft::MetadataImage;
 use gofka_services::registry::Client;
@@ -115,25 +116,45 @@ pub(super) async fn log_in(
     Err(Refusal::new(StatusCode::UNAUTHORIZED, format!("{} {why}", service.name)))
 }
 
+fn requires_login(guard: &Guard) -> bool {
+    guard.config.text(broker_setting::REGISTRY_ACCESS) == "login"
+}
+
+pub(super) fn admits_anonymous(
+    guard: &Guard,
+    listeners: &KafkaListeners,
+    peer: Peer,
+    image: &MetadataImage,
+) -> bool {
+    let reaches_plaintext = match guard.config.role {
+        Role::Controller => is_plaintext_advertised_to(peer, image),
+        Role::Combined | Role::Broker => listeners.is_plaintext_open_to(peer),
+    };
+
+    !requires_login(guard)
+        && guard.decide(Identity::Anonymous, peer, Action::UseRegistry { reaches_plaintext })
+}
+
 fn admit_anonymous(
     guard: &Guard,
     listeners: &KafkaListeners,
     peer: Peer,
     image: &MetadataImage,
 ) -> Result<(), Refusal> {
-    let reaches_plaintext = match guard.config.role {
-        Role::Controller => is_plaintext_advertised_to(peer, image),
-        Role::Combined | Role::Broker => listeners.is_plaintext_open_to(peer),
-    };
-    if guard.decide(Identity::Anonymous, peer, Action::UseRegistry { reaches_plaintext }) {
+    if admits_anonymous(guard, listeners, peer, image) {
         return Ok(());
     }
     guard.tell_denied(Principal::anonymous(), peer, Operation::Read, "/registry");
     let has_certificates = listeners.client_certificates.is_some();
     if !guard.can_authenticate() && !has_certificates {
-        let why = "the schema registry is open only to clients that can use the PLAINTEXT Kafka \
-                   listener. On the node's machine, use localhost in the URL. For other machines, \
-                   create a user with gofka user add";
+        let why = if requires_login(guard) {
+            "the schema registry requires a user, because the node has registry.access=login. \
+             Create one with gofka user add"
+        } else {
+            "the schema registry is open only to clients that can use the PLAINTEXT Kafka \
+             listener. On the node's machine, use localhost in the URL. For other machines, create \
+             a user with gofka user add"
+        };
         return Err(Refusal::new(StatusCode::FORBIDDEN, why));
     }
     let ways = [

@@ -17,7 +17,7 @@ use super::tls::Accepted;
 
 /// The routes below `/rest` on one broker.
 pub struct Rest {
-    guard: Arc<RestGuard>,
+    pub(super) guard: Arc<RestGuard>,
     metrics: Arc<Metrics>,
     /// Set once the broker is ready.
     api: OnceLock<Arc<RestApi>>,

@@ -114,7 +114,7 @@ impl RestGuard {
         let why = match credentials {
             // The console accepts no tokens.
             Credentials::Token(_) if self.is_auto => {
-                "the REST API accepts tokens only with rest.access=local, users or all"
+                "the REST API accepts tokens only with rest.access=login, local, users or all"
             }
             Credentials::Password { .. }
                 if !self.takes_passwords && !image.trust.policy.has_tls_listener =>
@@ -133,6 +133,15 @@ impl RestGuard {
         self.guard.decide(identity, peer, Action::UseRest { access: self.access, has_plaintext })
     }
 
+    pub(super) fn admits_anonymous(&self, peer: Peer) -> bool {
+        self.allows(Identity::Anonymous, peer)
+    }
+
+    /// Whether the setting is meant for other machines, but a proxy here would skip the login.
+    pub(super) fn can_skip_login(&self, local: Peer) -> bool {
+        self.access == RestAccess::Users && self.admits_anonymous(local)
+    }
+
     fn refusal(&self, identity: Identity<'_>, peer: Peer) -> Error {
         let why = match self.access {
             _ if self.allows(Identity::User(""), peer) => {
@@ -145,7 +154,7 @@ impl RestGuard {
             }
             RestAccess::Local if !peer.is_same_machine => {
                 "the REST API is open only to programs on the broker's machine that use \
-                 localhost, without a proxy. Set rest.access=users to admit authenticated \
+                 localhost, without a proxy. Set rest.access=login to admit authenticated \
                  clients, or rest.access=all to admit everyone who can reach this port"
             }
             _ if identity == Identity::Anonymous => {
@@ -208,25 +217,28 @@ impl RestGuard {
 fn access_of(config: &ServerConfig) -> RestAccess {
     // `auto` opens no more than the console does, because a local proxy can be invisible.
     let is_restricted = !cfg!(feature = "commands")
-        || config.text(broker_setting::CONSOLE_ACCESS) == "none"
+        || matches!(config.text(broker_setting::CONSOLE_ACCESS).as_str(), "none" | "login")
         || config.text(broker_setting::CONSOLE_CHANGES) == "none"
         || config.is_on(broker_setting::REGISTRY_ADDR_ONLY);
     match config.text(broker_setting::REST_ACCESS).as_str() {
         "auto" if !is_restricted => RestAccess::Local,
         "local" => RestAccess::Local,
+        "login" => RestAccess::Login,
         "users" => RestAccess::Users,
         "all" => RestAccess::All,
         _ => RestAccess::None,
     }
 }
 
+fn is_host(text: &str) -> bool {
+    !text.is_empty() && !text.starts_with(':') && !text.contains('/')
+}
+
 /// The origin as a browser writes it.
 fn parse_origin(text: &str) -> Result<String, RunError> {
     let origin = text.trim_end_matches('/').to_ascii_lowercase();
     match origin.split_once("://") {
-        Some((scheme, host))
-            if !scheme.is_empty() && !origin.contains('*') && !host.contains('/') =>
-        {
+        Some((scheme, host)) if !scheme.is_empty() && !origin.contains('*') && is_host(host) => {
             let default_port = if scheme == "https" { ":443" } else { ":80" };
             Ok(origin.strip_suffix(default_port).unwrap_or(&origin).to_owned())
         }
@@ -241,6 +253,13 @@ fn parse_origin(text: &str) -> Result<String, RunError> {
 mod tests {
     use super::*;
     use crate::mutation::fuzz;
+
+    #[test]
+    fn an_origin_requires_a_host() {
+        for text in ["https://", "https://:443", "http://:8080/", "://a.example"] {
+            assert!(parse_origin(text).is_err(), "{text}");
+        }
+    }
 
     #[test]
     fn fuzzed_origins_have_no_path_or_wildcard() {

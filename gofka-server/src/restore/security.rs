@@ -29,6 +29,7 @@ const NEEDS_AUTHORIZER: &str = "the original had an authorizer and an SSL listen
 /// How clients reach a restored cluster that had a CA, users or ACLs.
 pub(super) struct Access {
     has_tls_listener: bool,
+    enforces_acls: bool,
     plain: PlainAccess,
     /// Whether `plain` is stricter than in the original.
     is_tightened: bool,
@@ -59,6 +60,7 @@ impl Access {
             // This also makes ACLs apply to authenticated clients, so it is not set for an original
             // that let them do everything.
             has_tls_listener: old.has_tls_listener || lacks_authorizer,
+            enforces_acls: old.enforces_acls,
             plain: if is_tightened { PlainAccess::Closed } else { old.plain },
             is_tightened,
         }))
@@ -88,6 +90,7 @@ impl Access {
             signer: Some(signer),
             encryption,
             has_tls_listener: self.has_tls_listener,
+            enforces_acls: self.enforces_acls,
             plain: self.plain,
             ..TrustPolicy::default()
         };

@@ -1,5 +1,8 @@
 //! `gofka apply`: plans, exit statuses, guarded changes, passwords, exports and concurrent runs.
 
+mod exports;
+mod matches;
+
 use std::{fs, thread};
 
 use compat_tests::broker::{Broker, Kind};
@@ -172,7 +175,7 @@ fn a_missing_permission_is_an_error_and_changes_nothing() {
         ("--dry-run", "topics: [hidden]"),
         ("--dry-run", "topics: [{name: app.old, config: {}}]"),
         ("--dry-run", "quotas: [{user: app}]"),
-        ("--dry-run", "users: [{name: app, password: a guess}]"),
+        ("--yes", "users: [{name: app, password: a guess}]"),
         ("--yes", "topics: [app.new]\nacls: [{principal: b, allow: all, topic: app.new}]"),
     ] {
         let done = apply_with(&as_user(&node, "app", flag), text, 1);

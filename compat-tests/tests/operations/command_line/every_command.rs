@@ -40,6 +40,7 @@ type Row = (&'static str, &'static str, Writes, &'static str);
 
 const COMMANDS: &[Row] = &[
     ("acl add", "writer-OWN --allow write --topic orders", Nothing, ""),
+    ("acl enforce", "--off --yes", Nothing, ""),
     ("acl explain", "reader-full read --topic orders", Output, ""),
     ("acl list", "--topic orders", Output, ""),
     ("acl remove", "--principal reader-OWN --yes", Output, "--principal nobody --yes"),

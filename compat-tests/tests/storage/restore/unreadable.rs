@@ -22,7 +22,7 @@ fn verify(node: &Broker) -> CommandOutput {
 #[test]
 fn segments_stay_and_checks_fail_while_the_store_does_not_return_their_objects() {
     for (status, health) in
-        [(403, "missing or corrupt objects"), (400, "objects cannot be checked")]
+        [(403, "objects that the store refuses to return"), (400, "objects cannot be checked")]
     {
         let store = TestStore::minio();
         let proxy = store.proxy();

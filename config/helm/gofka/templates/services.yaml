@@ -8,6 +8,16 @@ spec:
   publishNotReadyAddresses: true
   selector:
     {{- include "gofka.selector" . | nindent 4 }}
+  # A service mesh encrypts only the ports that a headless Service declares.
+  ports:
+    - {name: tcp-kafka, port: 9092, targetPort: kafka}
+    - {name: tcp-tls, port: 9094, targetPort: tls}
+    - {name: tcp-registry, port: 8081, targetPort: registry}
+    - {name: tcp-http, port: 8080, targetPort: http}
+    - {name: tcp-internal, port: 19093, targetPort: internal}
+    {{- if include "gofka.applyFile" . }}
+    - {name: tcp-apply, port: 8082}
+    {{- end }}
 ---
 # Clients bootstrap here, and then connect to each node by its own name.
 apiVersion: v1

@@ -28,7 +28,7 @@ pub use self::metadata::Metadata;
 pub use self::open::open_broker;
 pub use self::open::{broker_for_tests, broker_without_sockets};
 pub use self::registration::{REST_FEATURE, SUPPORTED_FEATURES};
-pub use self::state::Broker;
+pub use self::state::{Broker, OtherPorts};
 
 #[cfg(test)]
 mod group_tests;

@@ -234,6 +234,7 @@ pub async fn open_broker(
         hints: LogLimiter::default(),
         trust,
         tls_address: OnceLock::new(),
+        other_ports: OnceLock::new(),
         faults: OnceLock::new(),
         plain_clients: PlainClients::default(),
         client_sockets: ClientSockets::default(),

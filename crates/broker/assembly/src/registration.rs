@@ -150,7 +150,8 @@ fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
     let policy = &image.trust.policy;
     let exposed = config.exposed_listeners().map(|listener| listener.address.to_string());
     let exposed = exposed.collect::<Vec<_>>().join(" and ");
-    if config.authorizer.is_none() && !exposed.is_empty() && policy.plain == PlainAccess::Open {
+    let requires_acls = config.authorizer.is_some() || policy.enforces_acls;
+    if !requires_acls && !exposed.is_empty() && policy.plain == PlainAccess::Open {
         let has_users = of_node(config, &|| Some(of_cluster(image))).can_authenticate();
         let helps = if has_users { "gofka listener close" } else { "gofka user add" };
         log::warn!(
@@ -160,7 +161,7 @@ fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
     }
     if config.authorizer.is_none() && !policy.has_tls_listener && !image.acls.is_empty() {
         log::warn!(
-            "this node does not enforce the cluster's ACLs, so its clients have all permissions: \
+            "this node enforces only the Deny ACLs, so its clients have all other permissions: \
              set authorizer.class.name and super.users to the same values as on the other nodes"
         );
     }

@@ -4,7 +4,7 @@
 
 use std::cmp::Reverse;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
 use gofka_config::ServerConfig;
@@ -17,6 +17,7 @@ use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
 use gofka_coordinators::coordinator::{GroupCoordinator, TransactionCoordinator};
 use gofka_coordinators::share::Shares;
 use gofka_core::ids::NodeId;
+use gofka_core::security::RouteAccess;
 use gofka_node::audit::Audit;
 use gofka_node::client_quotas::ClientQuotas;
 use gofka_node::clock::Clock;
@@ -36,6 +37,15 @@ use gofka_storage::{LogDirs, PendingIo};
 use tokio_util::sync::CancellationToken;
 
 use super::RunError;
+
+/// The ports of a node other than its Kafka listeners.
+pub trait OtherPorts: Send + Sync {
+    /// Who can use each route without credentials.
+    fn routes(&self) -> Vec<RouteAccess>;
+
+    /// Settings that protect less than they seem to.
+    fn warnings(&self) -> Vec<String>;
+}
 
 /// All parts of one running broker.
 #[derive(Debug)]
@@ -98,6 +108,8 @@ pub struct Broker {
     pub trust: TrustKeeper,
     /// Where programs on this machine reach the listener for users, once it is open.
     pub tls_address: OnceLock<String>,
+    /// Set before clients are served.
+    pub other_ports: OnceLock<Weak<dyn OtherPorts>>,
     /// Set before clients are served, if this node has fault injection.
     pub faults: OnceLock<gofka_faults::NodeFaults>,
     /// The remote clients that use neither authentication nor TLS.

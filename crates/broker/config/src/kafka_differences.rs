@@ -34,6 +34,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker raft.dir: ours",
             "broker recovery.max.wait.ms: ours",
             "broker recovery.replica.wait.ms: ours",
+            "broker registry.access: ours",
             "broker registry.addr: ours",
             "broker registry.addr.only: ours",
             "broker registry.enable: ours",

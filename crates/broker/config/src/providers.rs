@@ -15,6 +15,7 @@ pub(super) fn resolve(
     let merged = sources::merge(layers);
     let sources = Sources {
         file: &|path| std::fs::read(path),
+        real_path: &|path| std::fs::canonicalize(path),
         variable: &|wanted| {
             environment.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone())
         },

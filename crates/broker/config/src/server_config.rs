@@ -84,6 +84,11 @@ pub struct ServerConfig {
 }
 
 impl ServerConfig {
+    /// Whether that listener asks clients for a certificate.
+    pub fn accepts_certificate(&self, listener: &str) -> bool {
+        self.tls.get(listener).is_some_and(|tls| tls.client_auth != ClientAuth::None)
+    }
+
     /// Whether that listener lets no client in without a certificate.
     pub fn requires_certificate(&self, listener: &str) -> bool {
         self.tls.get(listener).is_some_and(|tls| tls.client_auth == ClientAuth::Required)

@@ -4,7 +4,7 @@
 
 use std::cell::LazyCell;
 
-use gofka_auth::access::{self, Action, Caller, Identity};
+use gofka_auth::access::{self, Action, Caller, Identity, Policy};
 use gofka_auth::authorizer::{CLUSTER_NAME, Operation, ResourceType, WILDCARD};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
@@ -70,17 +70,33 @@ impl RequestContext {
         self.is_allowed(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
+    /// Whether a permission on the cluster lets the client perform `operation` on this resource.
+    pub fn is_allowed_by_cluster(
+        &self,
+        operation: Operation,
+        resource: ResourceType,
+        name: &str,
+    ) -> bool {
+        self.decide(Action::OperateByCluster(operation, resource, name))
+    }
+
+    /// Whether the client may create `topic`, by a permission on it or on the cluster.
+    pub fn may_create_topic(&self, topic: &str) -> bool {
+        self.is_allowed_by_cluster(Operation::Create, ResourceType::Topic, topic)
+            || self.may(Operation::Create, ResourceType::Topic, topic)
+    }
+
     /// Whether the client may perform `action`. A denial is not audited.
     pub fn decide(&self, action: Action<'_>) -> bool {
         let (config, caller) = (&self.broker.config, self.caller());
         let image = LazyCell::new(|| self.broker.controller.image());
         let cluster = || Some(policy::of_cluster(&image));
-        let decide = || access::decide(caller, action, &policy::of_node(config, &cluster));
-        let may_search_acls = match caller.identity {
-            Identity::Trusted | Identity::PlaintextNode => false,
-            Identity::Anonymous | Identity::Certificate(_) => config.authorizer.is_some(),
-            Identity::User(_) => config.authorizer.is_some() || image.trust.policy.has_tls_listener,
-        };
+        let may_have_acls = config.authorizer.is_some() || self.broker.controller.uses_acls();
+        let policy = Policy { may_have_acls, ..policy::of_node(config, &cluster) };
+        let decide = || access::decide(caller, action, &policy);
+
+        let is_client = !matches!(caller.identity, Identity::Trusted | Identity::PlaintextNode);
+        let may_search_acls = may_have_acls && is_client;
         match action {
             Action::Operate(operation, ResourceType::Topic, name) if may_search_acls => {
                 self.connection.allowed_topics.has(&image, operation, name, decide)

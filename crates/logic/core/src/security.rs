@@ -53,17 +53,21 @@ pub enum PlainAccess {
     Closed,
 }
 
-/// A command's request. All but the first require the permission to alter the cluster.
+/// A command's request. All but the first two require the permission to alter the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SecurityRequest {
     /// Changes nothing.
     Describe,
+    /// Returns the node's decision about an operation, for each listener.
+    Explain(AccessQuery),
     /// Encrypts the links between nodes, and makes each broker open [`TLS_LISTENER`], unless the
     /// settings of a broker name a listener with authentication.
     PrepareForUsers,
     /// Closes the plain listeners, or opens them again.
     SetPlainAccess(PlainAccess),
+    /// Sets whether every client needs an Allow ACL.
+    EnforceAcls(bool),
     /// Creates a token with which one node can join.
     Invite {
         /// How long the token serves.
@@ -108,6 +112,108 @@ pub struct SecurityStatus {
     /// [`TLS_LISTENER`] nor ACLs.
     #[serde(default)]
     pub has_own_sasl_listener: bool,
+    /// `None` from 0.5.0 and earlier releases.
+    #[serde(default)]
+    pub access: Option<AccessStatus>,
+    /// The response to [`SecurityRequest::Explain`].
+    #[serde(default)]
+    pub decisions: Vec<AccessDecision>,
+}
+
+/// An operation of a principal. The numbers are those of Kafka's ACL requests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccessQuery {
+    /// The principal's name, without `User:`.
+    pub user: String,
+    /// The client's address. The unspecified one means any.
+    pub host: IpAddr,
+    /// The operation.
+    pub operation: i8,
+    /// The type of the resource.
+    pub resource_type: i8,
+    /// The name of the resource.
+    pub name: String,
+}
+
+/// What one listener would do with an [`AccessQuery`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AccessDecision {
+    /// The listener's name. It is empty if no listener can authenticate the principal.
+    pub listener: String,
+    /// Whether the operation is allowed.
+    pub is_allowed: bool,
+    /// The ACL or the rule that decides.
+    pub reason: String,
+}
+
+/// Who has access to the responding node.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts about the node")]
+pub struct AccessStatus {
+    /// The state that `gofka acl enforce` sets.
+    pub enforces_acls: bool,
+    /// Whether `authorizer.class.name` is set.
+    pub has_authorizer: bool,
+    /// Whether a broker of the cluster runs 0.5.0 or an earlier release.
+    pub has_older_brokers: bool,
+    /// The clients that can connect, and need no Allow ACL.
+    pub unrestricted: Vec<ClientKind>,
+    /// Who can use each port and route without credentials.
+    pub routes: Vec<RouteAccess>,
+    /// Settings that protect less than they seem to.
+    pub warnings: Vec<String>,
+    /// The caller's principal; `None` for the node's owner.
+    pub caller: Option<String>,
+    /// Whether the caller may read all topics, and so see all of them and their schemas.
+    pub caller_reads_all_topics: bool,
+}
+
+/// How a client authenticates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ClientKind {
+    /// It does not.
+    Anonymous,
+    /// With a certificate, on a listener without SASL.
+    Certificate,
+    /// With SASL.
+    Sasl,
+}
+
+/// Who can use a Kafka listener or an HTTP route without credentials.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RouteAccess {
+    /// The address of the port.
+    pub address: String,
+    /// Such as `/metrics` or `listener PLAINTEXT`.
+    pub route: String,
+    /// The clients that are admitted.
+    pub reach: Reach,
+}
+
+/// From where a client without credentials is admitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reach {
+    /// From every machine that reaches the port.
+    Anywhere,
+    /// From the node's machine, which includes the clients of a proxy there.
+    SameMachine,
+    /// From nowhere.
+    Nowhere,
+}
+
+impl Reach {
+    /// For a port that `admits` a client, given whether that runs on the node's machine.
+    pub fn of_port(is_loopback: bool, admits: impl Fn(bool) -> bool) -> Self {
+        if !is_loopback && admits(false) {
+            Self::Anywhere
+        } else if admits(true) {
+            Self::SameMachine
+        } else {
+            Self::Nowhere
+        }
+    }
 }
 
 impl SecurityStatus {

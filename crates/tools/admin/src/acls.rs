@@ -34,6 +34,23 @@ pub fn pattern(name: &str) -> (PatternType, &str) {
     }
 }
 
+/// A warning if the ACL's resource name looks like a pattern or a list, which ACLs do not have.
+pub fn misleading_name(acl: &Acl) -> Option<String> {
+    let name = &acl.resource_name;
+    let advice = if name != WILDCARD && name.contains(WILDCARD) {
+        "a * is a wildcard only at the end of a name"
+    } else if name.contains(',') {
+        "create one ACL for each name"
+    } else {
+        return None;
+    };
+
+    let permission = acl.permission;
+    Some(format!(
+        "the {permission:?} ACL takes {name:?} literally, so it may match nothing; {advice}"
+    ))
+}
+
 /// ACLs that allow `principal` these operations on the name or pattern `name`, from any host.
 pub fn allowing(
     principal: &str,

@@ -3,6 +3,7 @@
 //! Everything here blocks, works with any Kafka cluster unless it says otherwise, and prints
 //! nothing.
 
+pub mod acl_effect;
 pub mod acls;
 pub mod apply;
 pub mod balancer;

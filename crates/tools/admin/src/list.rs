@@ -25,6 +25,15 @@ fn time_as(ms: i64, format: fn(SystemTime) -> humantime::Rfc3339Timestamp) -> Va
     }
 }
 
+/// The first `count` of `names`, and how many others there are.
+pub fn first_of(names: &[impl AsRef<str>], count: usize) -> String {
+    let shown: Vec<&str> = names.iter().take(count).map(AsRef::as_ref).collect();
+    match names.len().saturating_sub(count) {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
 /// Rows under named columns.
 pub struct List {
     /// The column names as JSON keys, such as `log_end_offset`.

@@ -29,6 +29,11 @@ pub fn try_request(
     reported.map(Some).map_err(|message| Error { code, message })
 }
 
+/// The node's status, unless it has none or does not show it to this client.
+pub fn visible_status(connection: &mut Connection) -> Option<SecurityStatus> {
+    try_request(connection, &SecurityRequest::Describe).ok().flatten()
+}
+
 /// Like `try_request`, for a command that works only with Gofka.
 pub fn query(client: &mut Client, request: &SecurityRequest) -> Result<SecurityStatus> {
     let connection = client.any();

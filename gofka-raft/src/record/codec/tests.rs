@@ -229,6 +229,7 @@ fn policy() -> trust::TrustPolicy {
         invitations: [(print("t"), invitation)].into(),
         generation: 3,
         has_tls_listener: true,
+        enforces_acls: false,
         plain: PlainAccess::Local,
     }
 }

@@ -27,7 +27,6 @@ pub async fn handle(context: &RequestContext, request: ListGroupsRequest) -> Out
     if context.listener().kind == ListenerKind::Internal {
         return Outcome::later(for_member(context.clone(), filter));
     }
-    let sees_all = context.is_allowed_on_cluster(Operation::Describe);
     let pending = context.broker.groups.submit_all(context.now, &Command::List(filter));
     let context = context.clone();
     Outcome::later(async move {
@@ -36,7 +35,7 @@ pub async fn handle(context: &RequestContext, request: ListGroupsRequest) -> Out
         for pending in pending {
             match pending.reply().await {
                 GroupReply::List(groups) => {
-                    let seen = groups.iter().filter(|group| sees_all || is_seen(&context, group));
+                    let seen = groups.iter().filter(|group| is_seen(&context, group));
                     response.groups.extend(seen.map(|group| listed(context.api_version, group)));
                 }
                 // The shard's new coordinator lists its groups.
@@ -62,7 +61,9 @@ async fn for_member(context: RequestContext, filter: ListFilter) -> Reply {
 }
 
 fn is_seen(context: &RequestContext, group: &ListedGroup) -> bool {
-    context.is_allowed(Operation::Describe, ResourceType::Group, group.group.as_str())
+    let name = group.group.as_str();
+    context.is_allowed_by_cluster(Operation::Describe, ResourceType::Group, name)
+        || context.is_allowed(Operation::Describe, ResourceType::Group, name)
 }
 
 fn listed(version: i16, group: &ListedGroup) -> list_groups_response::ListedGroup {

@@ -191,11 +191,7 @@ async fn make_missing(context: &RequestContext, reply: &mut StreamsHeartbeatRepl
 }
 
 async fn make(context: &RequestContext, missing: &[InternalTopic]) -> Result<(), String> {
-    let anywhere = context.is_allowed_on_cluster(Operation::Create);
-    let is_denied = |it: &&InternalTopic| {
-        !anywhere && !context.may(Operation::Create, ResourceType::Topic, it.name.as_str())
-    };
-    if let Some(topic) = missing.iter().find(is_denied) {
+    if let Some(topic) = missing.iter().find(|it| !context.may_create_topic(it.name.as_str())) {
         return Err(format!("the client lacks permission to create topic {}", topic.name));
     }
     let new = missing.iter().map(|topic| NewTopic {

@@ -21,8 +21,10 @@ const MATCH: i8 = 2;
 /// The error if the client may not describe or alter ACLs: ACLs are not enabled, or the client
 /// lacks `operation` on the cluster.
 pub(crate) fn refusal(context: &RequestContext, operation: Operation) -> Option<ApiError> {
-    let has_tls_listener = || context.broker.controller.image().trust.policy.has_tls_listener;
-    if context.broker.config.authorizer.is_none() && !has_tls_listener() {
+    // ACLs that are left from an authorizer can deny access, so they must be visible.
+    let image = context.broker.controller.image();
+    let has_acls = image.trust.policy.has_tls_listener || !image.acls.is_empty();
+    if context.broker.config.authorizer.is_none() && !has_acls {
         let text = "No Authorizer is configured.";
         return Some(ApiError::new(ErrorCode::SecurityDisabled, text));
     }

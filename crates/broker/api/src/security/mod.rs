@@ -1,5 +1,6 @@
 //! SASL, users, delegation tokens, ACLs and quotas.
 
+mod access_report;
 pub(crate) mod acl_wire;
 pub mod alter_client_quotas;
 pub mod alter_user_scram_credentials;

@@ -1,5 +1,5 @@
-//! Gofka's own requests from `gofka user`, `cert`, `listener` and `cluster invite`, carried in a
-//! tagged field of AlterUserScramCredentials.
+//! Gofka's own requests from `gofka user`, `acl`, `cert`, `listener` and `cluster invite`, carried
+//! in a tagged field of AlterUserScramCredentials.
 //!
 //! Called by that API's handler. Each request returns once all nodes have applied it.
 //!
@@ -25,6 +25,7 @@ use gofka_raft::image::trust::{CertificateAuthority, Installed};
 use gofka_raft::{BrokerImage, Endpoint, MetadataImage, TrustChange};
 use gofka_requests::{ListenerKind, RequestContext, permission};
 
+use super::access_report;
 use crate::common::audit_events;
 
 /// A join token is valid for at most thirty days.
@@ -47,14 +48,19 @@ async fn run(
     request: SecurityRequest,
 ) -> Result<SecurityStatus, ApiError> {
     let broker = &context.broker;
-    if request == SecurityRequest::Describe {
+    if matches!(request, SecurityRequest::Describe | SecurityRequest::Explain(_)) {
         permission::on_cluster(context, Operation::Describe)?;
-        return Ok(status(broker));
+        let decisions = match &request {
+            SecurityRequest::Explain(query) => access_report::explain(broker, query)?,
+            _ => Vec::new(),
+        };
+        return Ok(SecurityStatus { decisions, ..status(context) });
     }
     permission::on_credentials(context)?;
     let mut token = None;
     match request {
-        SecurityRequest::Describe => {}
+        SecurityRequest::Describe | SecurityRequest::Explain(_) => {}
+        SecurityRequest::EnforceAcls(is_on) => enforce_acls(broker, is_on).await?,
         SecurityRequest::PrepareForUsers => prepare_for_users(broker).await?,
         SecurityRequest::SetPlainAccess(plain) => set_plain_access(context, plain).await?,
         SecurityRequest::Invite { valid_ms } => token = Some(invite(context, valid_ms).await?),
@@ -75,7 +81,7 @@ async fn run(
         }
     }
     audit_events::security_changed(context, &request);
-    Ok(SecurityStatus { token, ..status(broker) })
+    Ok(SecurityStatus { token, ..status(context) })
 }
 
 fn has_own_sasl_listener(image: &MetadataImage) -> bool {
@@ -125,6 +131,28 @@ async fn set_plain_access(context: &RequestContext, plain: PlainAccess) -> Resul
     }
     broker.trust.encrypt_for_users().await?;
     broker.controller.change_trust(TrustChange::SetPlainAccess(plain)).await
+}
+
+async fn enforce_acls(broker: &Broker, is_on: bool) -> Result<(), ApiError> {
+    let image = broker.controller.image();
+    let policy = &image.trust.policy;
+    let has_authorizer = broker.config.authorizer.is_some();
+
+    let why = if has_authorizer && !is_on {
+        "authorizer.class.name enforces the ACLs; remove that setting from all brokers first"
+    } else if policy.enforces_acls == is_on || (has_authorizer && !policy.has_tls_listener) {
+        return Ok(());
+    } else if has_own_sasl_listener(&image) {
+        "the brokers' settings have a SASL listener, so ACLs require authorizer.class.name; set it \
+         on all brokers"
+    } else if !policy.has_tls_listener {
+        "the cluster has no ACLs yet; create its first user with gofka user add NAME --admin"
+    } else if is_on && !image.can_enforce_acls() {
+        "a broker runs an earlier release, which would not enforce the ACLs; upgrade it first"
+    } else {
+        return broker.controller.change_trust(TrustChange::EnforceAcls(is_on)).await;
+    };
+    Err(ApiError::new(ErrorCode::PolicyViolation, why))
 }
 
 async fn invite(context: &RequestContext, valid_ms: i64) -> Result<String, ApiError> {
@@ -207,7 +235,8 @@ fn tls_endpoint(broker: &BrokerImage) -> Option<&Endpoint> {
     broker.endpoints.iter().find(|endpoint| endpoint.listener == TLS_LISTENER)
 }
 
-fn status(broker: &Broker) -> SecurityStatus {
+fn status(context: &RequestContext) -> SecurityStatus {
+    let broker = &context.broker;
     let image = broker.controller.image();
     let policy = &image.trust.policy;
     let members = broker.controller.directories().into_iter();
@@ -248,6 +277,8 @@ fn status(broker: &Broker) -> SecurityStatus {
         has_own_sasl_listener: has_own_sasl_listener(&image),
         is_unguarded: of_node(&broker.config, &|| Some(of_cluster(&image))).is_unguarded(),
         token: None,
+        access: Some(access_report::status(context)),
+        decisions: Vec::new(),
         files: broker.trust.certificate().files(),
     }
 }

@@ -40,12 +40,10 @@ const STRICT_QUOTA_SINCE: i16 = 6;
 /// Calls the controller and waits until this broker has applied the change.
 pub async fn handle(context: &RequestContext, request: CreateTopicsRequest) -> Outcome {
     let (once, twice) = duplicates::split(&request.topics, |topic| topic.name.as_str());
-    let anywhere = context.is_allowed_on_cluster(Operation::Create);
     let (once, denied): (Vec<_>, Vec<_>) = once.into_iter().partition(|topic| {
         let name = topic.name.as_str();
         // The controller refuses to create the metadata topic, with the same error for everyone.
-        let is_told = anywhere || name == CLUSTER_METADATA;
-        is_told || context.may(Operation::Create, ResourceType::Topic, name)
+        name == CLUSTER_METADATA || context.may_create_topic(name)
     });
     let new: Vec<NewTopic> = once.into_iter().map(new_topic).collect();
     let strict = context.api_version >= STRICT_QUOTA_SINCE;

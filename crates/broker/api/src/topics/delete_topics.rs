@@ -40,20 +40,23 @@ pub async fn handle(context: &RequestContext, request: DeleteTopicsRequest) -> O
         let response = DeleteTopicsResponse::default().with_responses(results.collect());
         return Outcome::Now(context.reply(&response).with_error(code));
     }
-    let anywhere = context.is_allowed_on_cluster(Operation::Delete);
-    if !anywhere && asked.iter().any(|state| TopicId(state.topic_id) != TopicId::NONE) {
+    let depends_on_names =
+        context.broker.controller.uses_acls() || !context.is_allowed_on_cluster(Operation::Delete);
+    if depends_on_names && asked.iter().any(|state| TopicId(state.topic_id) != TopicId::NONE) {
         // ACLs use names, and this broker may not know the name of a just-created topic id yet.
         drop(context.broker.controller.refresh().await);
     }
     let image = context.broker.controller.image();
-    let (good, mut results) =
-        sort_out(
-            &asked,
-            &image,
-            |state, topic| {
-                if anywhere { None } else { deny(context, &image, state, topic) }
-            },
-        );
+    let (good, mut results) = sort_out(&asked, &image, |state, topic| {
+        let name = match topic {
+            TopicRef::Name(name) => name.as_str(),
+            TopicRef::Id(id) => image.topic_names.get(id).map_or("", |name| name.as_str()),
+        };
+        if context.is_allowed_by_cluster(Operation::Delete, ResourceType::Topic, name) {
+            return None;
+        }
+        deny(context, &image, state, topic)
+    });
     let changes = good.iter().map(|(_, topic)| {
         let there = match topic {
             TopicRef::Name(name) => image.topic(name),

@@ -156,8 +156,9 @@ fn deny(
     let image = context.broker.controller.image();
     let is_missing = |name: &str| image.topic(name).is_none();
     let creates = names.iter().any(|name| is_missing(name)) && creates_topics(context, request);
-    if creates && !context.is_allowed_on_cluster(Operation::Create) {
-        let unmade = names.extract_if(.., |name| is_missing(name) && !may(Operation::Create, name));
+    if creates {
+        let unmade =
+            names.extract_if(.., |name| is_missing(name) && !context.may_create_topic(name));
         answers.extend(unmade.map(|name| denied(&name)));
     }
     answers

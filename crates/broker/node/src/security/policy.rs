@@ -17,6 +17,7 @@ pub fn of_node<'a>(
         has_sasl_listener: !config.logins.is_empty(),
         is_dedicated_controller: config.role == Role::Controller,
         may_have_users: true,
+        may_have_acls: true,
         cluster,
     }
 }
@@ -27,6 +28,7 @@ pub fn of_cluster(image: &MetadataImage) -> ClusterPolicy<'_> {
         acls: &image.acls,
         has_scram_users: image.has_users(),
         has_tls_listener: image.trust.policy.has_tls_listener,
+        enforces_acls: image.trust.policy.enforces_acls,
         plain: image.trust.policy.plain,
     }
 }

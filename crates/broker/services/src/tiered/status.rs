@@ -103,8 +103,14 @@ pub(super) fn problems(shared: &Shared) -> Vec<String> {
     let access = shared.access_problem.lock().clone();
     let access = access.map(|why| format!("this node cannot use the object store: {why}"));
     let ownership = shared.ownership.lock().problem.clone();
-    let damaged = Some(known_damage(shared).len()).filter(|count| *count > 0);
-    let damaged = damaged.map(|count| format!("missing or corrupt objects: {count}"));
+    let damage = known_damage(shared);
+    let refused = damage.iter().filter(|damage| damage.error.is_refusal()).count();
+    let counts = [
+        ("missing or corrupt objects", damage.len() - refused),
+        ("objects that the store refuses to return", refused),
+    ];
+    let counts = counts.into_iter().filter(|(_, count)| *count > 0);
+    let damaged = counts.map(|(what, count)| format!("{what}: {count}"));
     let failure = shared.scrubbed.lock().values().find_map(|scrubbed| scrubbed.failure.clone());
     let unchecked = failure.map(|error| format!("objects cannot be checked: {error}"));
     access.or(ownership).or(unchecked).into_iter().chain(damaged).collect()

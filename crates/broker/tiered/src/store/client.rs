@@ -193,13 +193,30 @@ fn explain(key: &str, error: &object_store::Error) -> StoreError {
     }
 }
 
-/// For an archived object, S3 responds with 403 and Azure with 409. For a disabled key, S3 responds
-/// with 400 or 403.
+/// The error codes with status 400 for an object whose encryption key cannot be used. S3 has the
+/// first four, and Google Cloud Storage the others.
+const UNUSABLE_KEY_CODES: [&str; 10] = [
+    "KMS.DisabledException",
+    "KMS.InvalidKeyUsageException",
+    "KMS.KMSInvalidStateException",
+    "KMS.NotFoundException",
+    "CloudKmsBadKey",
+    "CloudKmsDecryptionKeyNotFound",
+    "CloudKmsDisabledKey",
+    "CloudKmsEncryptionKeyNotFound",
+    "CustomerEncryptionKeyIsIncorrect",
+    "ResourceIsEncryptedWithCustomerEncryptionKey",
+];
+
+/// S3 responds with 403 for an archived object. Azure responds with 409 for that, and with 403 or
+/// 409 for a key that cannot be used.
 fn explain_download(key: &str, error: &object_store::Error) -> StoreError {
     use object_store::Error::{AlreadyExists, PermissionDenied};
+
+    let text = error.to_string();
     // Third-party error text: object_store
-    let is_key_disabled = error.to_string().contains("KMS.DisabledException");
-    if is_key_disabled || matches!(error, PermissionDenied { .. } | AlreadyExists { .. }) {
+    let has_unusable_key = UNUSABLE_KEY_CODES.iter().any(|code| text.contains(code));
+    if has_unusable_key || matches!(error, PermissionDenied { .. } | AlreadyExists { .. }) {
         return StoreError::Refused(message(key, error));
     }
     explain(key, error)

@@ -1,9 +1,10 @@
 //! The one function that decides access, for Kafka requests, for HTTP and for the console.
 //!
-//! With `authorizer.class.name`, the ACLs apply to every client, as in Kafka. Without it, they
-//! apply to clients that authenticate once `gofka user add` has opened its listener. An anonymous
-//! client may then do everything but administer a cluster that has users.
+//! With `authorizer.class.name` or after `gofka acl enforce`, every client needs an Allow ACL.
+//! Otherwise only clients with a password do, once `gofka user add` has opened its listener. Other
+//! clients may do everything but administer a cluster that has users. A Deny ACL applies to all.
 
+mod ruling;
 #[cfg(test)]
 mod tests;
 
@@ -12,8 +13,12 @@ use std::net::IpAddr;
 
 use gofka_core::security::PlainAccess;
 
-use crate::authorizer::{Acls, AuthorizerRules, CLUSTER_NAME, Client, Operation, ResourceType};
+use crate::authorizer::{
+    Acls, AuthorizerRules, CLUSTER_NAME, Client, Operation, ResourceType, WILDCARD,
+};
 use crate::principal::Principal;
+pub use ruling::Ruling;
+use ruling::Scope;
 
 /// The rules where ACLs apply although no authorizer is configured.
 static ACLS_ONLY: AuthorizerRules =
@@ -61,6 +66,9 @@ pub enum Action<'a> {
     Connect,
     /// An operation on the resource with this name.
     Operate(Operation, ResourceType, &'a str),
+    /// The same by a permission on the cluster, which is enough to create or delete a topic and to
+    /// list a group.
+    OperateByCluster(Operation, ResourceType, &'a str),
     /// An operation on at least one resource of this type.
     OperateOnAny(Operation, ResourceType),
     /// To change users or certificates.
@@ -119,6 +127,8 @@ pub enum RestAccess {
     Users,
     /// Also anonymous clients on other machines.
     All,
+    /// Only authenticated clients, on any machine.
+    Login,
 }
 
 /// The browsers that may request changes in the console.
@@ -152,6 +162,8 @@ pub enum ConsoleAccess {
     Localhost,
     /// All browsers that reach the port.
     All,
+    /// None. Every browser must authenticate, also on this machine.
+    Login,
 }
 
 /// The part of the cluster's metadata that decides access.
@@ -163,12 +175,15 @@ pub struct ClusterPolicy<'a> {
     pub has_scram_users: bool,
     /// Whether `gofka user add` has opened its listener.
     pub has_tls_listener: bool,
+    /// The state that `gofka acl enforce` sets.
+    pub enforces_acls: bool,
     /// The state that `gofka listener close` sets.
     pub plain: PlainAccess,
 }
 
 /// The settings of a node that decide access, and its metadata.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts about the node")]
 pub struct Policy<'a> {
     /// The settings of the authorizer, if `authorizer.class.name` is set.
     pub authorizer: Option<&'a AuthorizerRules>,
@@ -178,6 +193,8 @@ pub struct Policy<'a> {
     pub is_dedicated_controller: bool,
     /// Whether to assume that users exist while the metadata is not loaded.
     pub may_have_users: bool,
+    /// False promises that the cluster neither has nor enforces ACLs.
+    pub may_have_acls: bool,
     /// Returns the metadata, or `None` while the node starts. Most requests of a cluster without
     /// users are decided without this call.
     pub cluster: &'a dyn Fn() -> Option<ClusterPolicy<'a>>,
@@ -191,14 +208,18 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
     match action {
         Action::Connect => !is_anonymous || policy.serves_anonymous(caller),
         Action::Operate(operation, resource, name) => {
-            policy.authorize(caller, administers(operation, resource), |acls, rules, client| {
-                acls.decide(rules, client, operation, resource, name).is_allowed()
-            })
+            policy.rule_on(caller, operation, resource, name).is_allowed()
+        }
+        Action::OperateByCluster(operation, resource, name) => {
+            policy.rule_by_cluster(caller, operation, resource, name).is_allowed()
         }
         Action::OperateOnAny(operation, resource) => {
-            policy.authorize(caller, administers(operation, resource), |acls, rules, client| {
-                acls.may_somewhere(rules, client, operation, resource)
-            })
+            match policy.scope(caller.identity, administers(operation, resource)) {
+                Scope::AllAcls(rules) => (policy.cluster)().is_some_and(|cluster| {
+                    cluster.acls.may_somewhere(rules, caller.client(), operation, resource)
+                }),
+                _ => policy.rule_on(caller, operation, resource, WILDCARD).is_allowed(),
+            }
         }
         Action::ManageCredentials => {
             // Otherwise whoever reaches the port could create the first administrator.
@@ -227,6 +248,7 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
                 RestAccess::Local => caller.is_same_machine,
                 RestAccess::Users => caller.is_same_machine || !is_anonymous,
                 RestAccess::All => true,
+                RestAccess::Login => !is_anonymous,
             };
             let has_listener = if is_anonymous {
                 has_plaintext && policy.serves_anonymous(caller)
@@ -240,6 +262,7 @@ pub fn decide(caller: Caller<'_>, action: Action<'_>, policy: &Policy<'_>) -> bo
         Action::OpenConsole { access, names_localhost, has_tls } => {
             let is_local = names_localhost && caller.is_same_machine;
             match access {
+                ConsoleAccess::Login => false,
                 // Over HTTPS, a browser on this machine authenticates too.
                 _ if policy.can_authenticate() => is_local && !has_tls,
                 ConsoleAccess::Local => is_local,
@@ -286,26 +309,6 @@ impl Policy<'_> {
         })
     }
 
-    /// Decides a Kafka request. `by_acls` is asked where ACLs apply.
-    #[inline]
-    fn authorize(
-        &self,
-        caller: Caller<'_>,
-        administers: bool,
-        by_acls: impl FnOnce(&Acls, &AuthorizerRules, Client<'_>) -> bool,
-    ) -> bool {
-        let rules = match (caller.identity, self.authorizer) {
-            (Identity::Trusted | Identity::PlaintextNode, _) => return true,
-            (_, Some(rules)) => rules,
-            (Identity::Anonymous, None) => return !administers || self.is_unguarded(),
-            // A client with a certificate keeps what it could do before the first user existed.
-            (Identity::Certificate(_), None) if !administers => return true,
-            _ if (self.cluster)().is_some_and(|it| !it.has_tls_listener) => return true,
-            _ => &ACLS_ONLY,
-        };
-        (self.cluster)().is_some_and(|cluster| by_acls(cluster.acls, rules, caller.client()))
-    }
-
     /// Decides a request for metrics, which a dedicated controller serves too.
     fn may_describe_cluster(&self, caller: Caller<'_>) -> bool {
         let Some(cluster) = (self.cluster)() else { return false };
@@ -330,7 +333,8 @@ impl<'a> Caller<'a> {
 
 /// Whether an operation changes users, ACLs, quotas, settings or the cluster itself, or obtains the
 /// delegation token of another user.
-fn administers(operation: Operation, resource: ResourceType) -> bool {
+#[must_use]
+pub fn administers(operation: Operation, resource: ResourceType) -> bool {
     let alters = matches!(operation, Operation::Alter | Operation::ClusterAction);
     matches!(resource, ResourceType::User | ResourceType::DelegationToken)
         || operation == Operation::AlterConfigs

@@ -3,7 +3,7 @@
 use gofka_core::ids::Uuid;
 
 use super::*;
-use crate::authorizer::{Acl, PatternType, Permission, WILDCARD};
+use crate::authorizer::{Acl, PatternType, Permission};
 
 /// The columns of the table: connect, read a topic, alter a topic's settings, get another user's
 /// token, manage credentials, read metrics, open the console.
@@ -41,6 +41,15 @@ const TABLE: &[(&str, &str, &str)] = &[
     ("listener closed-remote", "remote", "-y-----"),
     ("listener closed", "local", "-y----y"),
     ("listener closed", "user ann", "yy---yy"),
+    ("listener enforced", "local", "y-----y"),
+    ("listener enforced", "certificate eve", "y-----y"),
+    ("listener enforced", "certificate ann", "yy---yy"),
+    ("listener enforced", "owner", "yyyyyyy"),
+    ("listener denial", "local", "y----yy"),
+    ("listener denial", "certificate eve", "y----yy"),
+    ("listener denial", "user ann", "y----yy"),
+    ("listener denial", "owner", "yyyyyyy"),
+    ("sasl denial", "user eve", "y-yyyyy"),
     ("authorizer", "local", "y-----y"),
     ("authorizer", "certificate eve", "y-----y"),
     ("authorizer", "user ann", "yy---yy"),
@@ -52,8 +61,8 @@ const TABLE: &[(&str, &str, &str)] = &[
     ("starting", "user ann", "y-----y"),
 ];
 
-/// Ann may read `orders` and describe the cluster.
-fn acls() -> Acls {
+/// Ann may read `orders` and describe the cluster. With `has_denial`, nobody may read `orders`.
+fn acls(has_denial: bool) -> Acls {
     let mut acls = Acls::default();
     for (resource_type, name, operation) in [
         (ResourceType::Topic, "orders", Operation::Read),
@@ -71,6 +80,13 @@ fn acls() -> Acls {
                 permission: Permission::Allow,
             },
         );
+    }
+
+    if has_denial {
+        let (_, read) = acls.all().find(|(_, acl)| acl.operation == Operation::Read).unwrap();
+        let denial =
+            Acl { principal: "User:*".to_owned(), permission: Permission::Deny, ..read.clone() };
+        acls.insert(Uuid::from_u128(100), denial);
     }
     acls
 }
@@ -92,7 +108,8 @@ fn verdicts(properties: &str, name: &str, actions: &[Action<'_>]) -> String {
     let has = |property| properties.split(' ').any(|it| it == property);
     let plain = [("closed", PlainAccess::Closed), ("closed-remote", PlainAccess::Local)];
     let cluster = ClusterPolicy {
-        acls: &acls(),
+        acls: &acls(has("denial")),
+        enforces_acls: has("enforced"),
         has_scram_users: has("scram"),
         has_tls_listener: has("listener"),
         plain: plain.into_iter().find(|it| has(it.0)).map_or(PlainAccess::Open, |it| it.1),
@@ -103,6 +120,7 @@ fn verdicts(properties: &str, name: &str, actions: &[Action<'_>]) -> String {
         has_sasl_listener: has("sasl"),
         is_dedicated_controller: has("controller"),
         may_have_users: true,
+        may_have_acls: true,
         cluster: &|| Some(cluster).filter(|_| !has("starting")),
     };
     actions.iter().map(|it| if decide(caller(name), *it, &policy) { 'y' } else { '-' }).collect()
@@ -143,6 +161,19 @@ fn the_settings_for_http_apply_to_anonymous_clients() {
     ] {
         assert_eq!(verdicts(cluster, caller, &actions), expected, "{cluster}: {caller}");
     }
+}
+
+#[test]
+fn login_admits_no_anonymous_client_even_on_this_machine() {
+    let actions = [
+        Action::UseRest { access: RestAccess::Login, has_plaintext: true },
+        Action::OpenConsole { access: ConsoleAccess::Login, names_localhost: true, has_tls: false },
+    ];
+
+    for cluster in ["", "listener"] {
+        assert_eq!(verdicts(cluster, "local", &actions), "--");
+    }
+    assert_eq!(verdicts("listener", "user ann", &actions), "yy");
 }
 
 #[test]

@@ -4,6 +4,7 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -60,6 +61,19 @@ impl Verdict<'_> {
             Self::ByAcl(acl) => acl.permission == Permission::Allow,
             Self::NotAllowed => false,
             Self::NoAcl { allowed } => *allowed,
+        }
+    }
+}
+
+/// Programs read these texts in the output of `gofka acl explain`.
+impl fmt::Display for Verdict<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SuperUser => f.write_str("super.users"),
+            Self::ByAcl(acl) => acl.fmt(f),
+            Self::NotAllowed => f.write_str("no ACL allows it"),
+            Self::NoAcl { allowed: true } => f.write_str("allow.everyone.if.no.acl.found"),
+            Self::NoAcl { allowed: false } => f.write_str("no ACL is about it"),
         }
     }
 }

@@ -17,7 +17,8 @@ pub(super) const AUTHORIZER: &[ConfigKey] = &[
         Kind::Text,
         Some(""),
         "Set this to `org.apache.kafka.metadata.authorizer.StandardAuthorizer` to enforce ACLs. \
-         Without an authorizer, clients are allowed every operation. Set it on all brokers.",
+         Without it, `gofka user add` and `gofka acl enforce` decide who needs ACLs. Set it on all \
+         brokers.",
     ),
     ConfigKey::new(
         "super.users",

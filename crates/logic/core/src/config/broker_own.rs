@@ -79,13 +79,13 @@ pub(super) const OWN: &[ConfigKey] = &[
     ),
     ConfigKey::new(
         "console.access",
-        Kind::OneOf(&["local", "localhost", "all", "none"]),
+        Kind::OneOf(&["local", "localhost", "all", "login", "none"]),
         Some("local"),
         "Who may use the web console, which can show every record. `local` allows browsers on this \
          machine. `localhost` allows browsers that use the name `localhost`, for example through a \
          container's published port. `all` allows anyone who can reach `http.addr`, and `none` \
          allows nobody. If the cluster has users, every browser that is not on this machine must \
-         authenticate.",
+         authenticate. With `login`, those on this machine must too. Use that behind a proxy.",
     ),
     ConfigKey::new(
         "console.changes",
@@ -201,6 +201,14 @@ pub(super) const OWN: &[ConfigKey] = &[
     .unit(Unit::Milliseconds)
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
+        "registry.access",
+        Kind::OneOf(&["auto", "login"]),
+        Some("auto"),
+        "Who may use the schema registry without authentication. `auto` allows the clients that a \
+         PLAINTEXT listener would accept. `login` allows nobody. Use that behind a proxy on this \
+         machine.",
+    ),
+    ConfigKey::new(
         "registry.addr",
         Kind::Text,
         None,
@@ -281,13 +289,14 @@ pub(super) const OWN: &[ConfigKey] = &[
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
         "rest.access",
-        Kind::OneOf(&["auto", "local", "users", "all", "none"]),
+        Kind::OneOf(&["auto", "local", "login", "users", "all", "none"]),
         Some("auto"),
         "Who may use records and queues below `/rest`. `local` allows programs on this machine, \
-         but no proxy. `users` adds authenticated clients from anywhere. `all` adds anonymous \
-         clients, as long as the node has an open PLAINTEXT listener. `auto` is `local`, but \
-         `none` with `console.access=none`, `console.changes=none` or `registry.addr.only=true`. \
-         ACLs apply in any case.",
+         which can include a proxy. `login` allows only authenticated clients, from anywhere. \
+         `users` allows both. `all` adds anonymous clients, as long as the node has an open \
+         PLAINTEXT listener. `auto` is `local`, but `none` if `console.access` is `none` or \
+         `login`, and with `console.changes=none` or `registry.addr.only=true`. ACLs apply in any \
+         case.",
     ),
     ConfigKey::new(
         "rest.cors.origins",

@@ -219,6 +219,7 @@ settings! {
         NODE_ID,
         RAFT_ADDR,
         RAFT_DIR,
+        REGISTRY_ACCESS,
         REGISTRY_ADDR,
         REMOTE_STORAGE_ACCESS_KEY,
         REMOTE_STORAGE_CA_FILE,

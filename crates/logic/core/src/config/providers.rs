@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use super::{broker_setting, encoding, properties};
 use crate::java_pattern::JavaPattern;
@@ -20,6 +20,8 @@ const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 pub struct Sources<'a> {
     /// Returns the content of a file.
     pub file: &'a dyn Fn(&Path) -> io::Result<Vec<u8>>,
+    /// Returns a path without links and `..`.
+    pub real_path: &'a dyn Fn(&Path) -> io::Result<PathBuf>,
     /// Returns the value of an environment variable.
     pub variable: &'a dyn Fn(&str) -> Option<String>,
 }
@@ -123,7 +125,7 @@ impl<'a> Providers<'a> {
         if path.is_empty() {
             return Err(Cause::Form("${PROVIDER:FILE:KEY}"));
         }
-        let bytes = (self.sources.file)(&self.allowed_path(name, path)?)?;
+        let bytes = (self.sources.file)(&self.allowed_path(name, Path::new(path))?)?;
         // The parser's message could quote a secret.
         let pairs = properties::parse(&encoding::text(&bytes)).or(Err(Cause::Syntax))?;
         let (_, value) = pairs.into_iter().rfind(|(found, _)| found == key).ok_or(Cause::NoKey)?;
@@ -134,7 +136,7 @@ impl<'a> Providers<'a> {
         if path.is_empty() || file.contains('/') {
             return Err(Cause::Form("${PROVIDER:DIRECTORY:FILE_NAME}"));
         }
-        let bytes = (self.sources.file)(&self.allowed_path(name, path)?.join(file))?;
+        let bytes = (self.sources.file)(&self.allowed_path(name, &Path::new(path).join(file))?)?;
         Ok(encoding::text(&bytes).trim_end_matches(['\r', '\n']).to_owned())
     }
 
@@ -149,32 +151,22 @@ impl<'a> Providers<'a> {
         (self.sources.variable)(variable).ok_or(Cause::NoVariable)
     }
 
-    fn allowed_path(&self, name: &str, path: &str) -> Result<PathBuf, Cause> {
+    /// Links may stay within an allowed directory, as in a Secret of Kubernetes.
+    fn allowed_path(&self, name: &str, path: &Path) -> Result<PathBuf, Cause> {
         let setting = format!("{PREFIX}{name}.param.allowed.paths");
         let allowed = self.setting(&setting);
         if allowed.is_empty() {
             return Ok(path.into());
         }
-        let path = normalized(path);
-        let mut roots = allowed.split(',').map(|root| normalized(root.trim()));
-        if roots.any(|root| root.is_absolute() && path.starts_with(root)) {
+
+        let path = (self.sources.real_path)(path)?;
+        let roots = allowed.split(',').map(|root| Path::new(root.trim()));
+        let mut roots = roots.filter(|root| root.is_absolute()).map(self.sources.real_path);
+        if roots.any(|root| root.is_ok_and(|root| path.starts_with(root))) {
             return Ok(path);
         }
         Err(Cause::NotAllowed(setting))
     }
-}
-
-/// `path` without `..`, by its text alone.
-fn normalized(path: &str) -> PathBuf {
-    let mut normal = PathBuf::new();
-    for component in Path::new(path).components() {
-        if component == Component::ParentDir {
-            normal.pop();
-        } else {
-            normal.push(component);
-        }
-    }
-    normal
 }
 
 #[cfg(test)]
@@ -196,7 +188,14 @@ mod tests {
         let sources = Sources {
             file: &|path| match path.to_str().unwrap() {
                 "/a" => Ok("\u{feff}user=bob\r\nuser : ann\r\nnext=${env:MY_KEY}\r\n".into()),
-                "/secrets/password" => Ok("p w\r\n".into()),
+                "/mnt/secrets/..2027/password" => Ok("p w\r\n".into()),
+                _ => Err(io::ErrorKind::NotFound.into()),
+            },
+            real_path: &|path| match path.to_str().unwrap() {
+                "/secrets" => Ok("/mnt/secrets".into()),
+                "/secrets/password" => Ok("/mnt/secrets/..2027/password".into()),
+                "/secrets/link" | "/secrets/../a" => Ok("/a".into()),
+                "/secrets2/a" => Ok("/mnt/secrets2/a".into()),
                 _ => Err(io::ErrorKind::NotFound.into()),
             },
             variable: &|name| name.ends_with("MY_KEY").then(|| "key".to_owned()),
@@ -216,7 +215,11 @@ mod tests {
 
     #[test]
     fn without_providers_a_reference_is_plain_text() {
-        let sources = Sources { file: &|_| unreachable!(), variable: &|_| unreachable!() };
+        let sources = Sources {
+            file: &|_| unreachable!(),
+            real_path: &|_| unreachable!(),
+            variable: &|_| unreachable!(),
+        };
         let settings = BTreeMap::new();
         assert_eq!(Providers::new(&settings, sources).resolve("${env:A}").unwrap(), "${env:A}");
     }
@@ -229,6 +232,7 @@ mod tests {
             ("${file:user}", "must have the form"),
             ("${dir:/secrets:../a}", "must have the form"),
             ("${dir:/secrets/..:a}", "allowed.paths does not allow it"),
+            ("${dir:/secrets:link}", "allowed.paths does not allow it"),
             ("${dir:/secrets2:a}", "allowed.paths does not allow it"),
             ("${env:NOT_MY_KEY}", "allowlist.pattern does not allow it"),
             ("${env:MY_OTHER}", "is not set"),

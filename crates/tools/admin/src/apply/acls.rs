@@ -11,17 +11,19 @@ use gofka_auth::authorizer::{
 use gofka_auth::principal::Principal;
 use gofka_client::blocking::Client;
 use gofka_core::error::ErrorCode;
-use gofka_core::security::SecurityRequest;
+use gofka_core::security::{ClientKind, SecurityRequest};
 use kafka_protocol::messages::ListTransactionsRequest;
 
-use super::at_line;
-use super::difference::{Action, Allowed, Difference, Entry, Obstacle};
+use super::context::{Context, Options};
+use super::difference::{Action, Difference, Entry, Obstacle};
 use super::file::ClusterFile;
+use super::{Line, at_line};
 use crate::{Result, acls, security};
 
 /// The ACLs in one request.
 const BATCH: usize = 1_000;
 const EVERYONE: &str = "User:*";
+const LOCKS_OUT: &str = "this command's own user would stop being an administrator";
 
 #[derive(Default)]
 pub(super) struct AclChanges {
@@ -35,13 +37,19 @@ impl AclChanges {
     pub(super) fn plan(
         client: &mut Client,
         file: &ClusterFile,
-        allowed: Allowed,
-        caller: Option<&str>,
+        context: &Context,
         differences: &mut Vec<Difference>,
     ) -> Result<Self> {
+        let Options { allowed, prunes, .. } = context.options;
+        let caller = context.caller.as_deref();
+
         let mut changes = Self::default();
         let Wanted { principals, acls: wanted } = Wanted::new(client, file)?;
-        let Some(first_line) = principals.values().min() else { return Ok(changes) };
+        if principals.is_empty() && !prunes {
+            return Ok(changes);
+        }
+        let first_line = principals.values().min().copied().unwrap_or_default();
+
         // A new cluster has no clients to lock out. Topics are read first, because a node that
         // applies the same file creates them after the ACLs.
         let allows_everyone = acls::allows_everyone(client)?;
@@ -53,27 +61,37 @@ impl AclChanges {
                 changes.needs_preparation = true;
                 Vec::new()
             }
-            found => found.map_err(|error| at_line(*first_line, error))?,
+            found => found.map_err(|error| at_line(first_line, error))?,
         };
         let existing: HashSet<&Acl> = current.iter().collect();
         let missing = wanted.iter().filter(|(acl, _)| !existing.contains(acl));
         let mut held: Vec<&Acl> = missing.clone().map(|(acl, _)| acl).collect();
-        held.retain(|acl| !allowed.permission_loss && restricts(acl, &current, is_open));
+        let locks_out = |acl: &Acl| denies_administration(acl, caller);
+        held.retain(|acl| {
+            let takes_access = restricts(acl, &current, is_open) || cuts_off(acl, context);
+            locks_out(acl) || (takes_access && !allowed.permission_loss)
+        });
         for (acl, line) in missing {
             // An Allow without its Deny would grant more than the file does.
             let is_held = held.iter().any(|other| *other == acl || overrides(other, acl));
-            differences.push(difference(Action::Create, acl, *line, is_held));
+            let mut creation = difference(Action::Create, acl, *line, is_held);
+            if held.iter().any(|other| locks_out(other) && (*other == acl || overrides(other, acl)))
+            {
+                creation =
+                    creation.manually(format!("{LOCKS_OUT}; if you want that, use gofka acl add"));
+            }
+            differences.push(creation);
             if !is_held {
                 changes.new.push(acl.clone());
             }
         }
-        let (surplus, mut kept): (Vec<&Acl>, Vec<&Acl>) = current
-            .iter()
-            .partition(|acl| principals.contains_key(&acl.principal) && !wanted.contains_key(acl));
+        let (surplus, mut kept): (Vec<&Acl>, Vec<&Acl>) = current.iter().partition(|acl| {
+            (prunes || principals.contains_key(&acl.principal)) && !wanted.contains_key(acl)
+        });
         kept.extend(&changes.new);
         let harmful = harmful_removals(&surplus, &kept, allows_everyone, caller);
         for acl in surplus {
-            let line = principals[&acl.principal];
+            let line = principals.get(&acl.principal).copied().unwrap_or_default();
             let mut removal = difference(Action::Remove, acl, line, !allowed.permission_loss);
             if let Some(why) = harmful.get(acl) {
                 removal =
@@ -85,7 +103,8 @@ impl AclChanges {
         }
         // An interrupted run must not leave an Allow without its Deny.
         changes.new.sort_by_key(|acl| acl.permission == Permission::Allow);
-        // A caller with a certificate has no name here, and may be removing its own permission.
+        // At Apache Kafka, a caller with a certificate has no name here, and may
+        // be removing its own permission.
         changes.surplus.sort_by_key(|acl| (acl.permission == Permission::Deny, administers(acl)));
         Ok(changes)
     }
@@ -118,8 +137,8 @@ impl AclChanges {
 /// The principals and ACLs of a file, each with its line.
 #[derive(Default)]
 struct Wanted {
-    principals: HashMap<String, usize>,
-    acls: BTreeMap<Acl, usize>,
+    principals: HashMap<String, Line>,
+    acls: BTreeMap<Acl, Line>,
 }
 
 impl Wanted {
@@ -137,7 +156,7 @@ impl Wanted {
         Ok(wanted)
     }
 
-    fn add(&mut self, principal: String, acls: Vec<Acl>, line: usize) {
+    fn add(&mut self, principal: String, acls: Vec<Acl>, line: Line) {
         self.principals.entry(principal).or_insert(line);
         self.acls.extend(acls.into_iter().map(|acl| (acl, line)));
     }
@@ -155,7 +174,7 @@ fn check_preparation(client: &mut Client, file: &ClusterFile) -> Result<()> {
     Err(format!("{why}{advice}").into())
 }
 
-fn difference(action: Action, acl: &Acl, line: usize, is_held: bool) -> Difference {
+fn difference(action: Action, acl: &Acl, line: Line, is_held: bool) -> Difference {
     let Acl { permission, operation, resource_type, resource_name, host, .. } = acl;
     let star = if acl.pattern_type == PatternType::Prefixed { WILDCARD } else { "" };
     let from = if host == WILDCARD { String::new() } else { format!(" from {host}") };
@@ -172,13 +191,13 @@ fn harmful_removals<'a>(
     allows_everyone: bool,
     caller: Option<&str>,
 ) -> HashMap<&'a Acl, &'static str> {
-    let is_own = |acl: &Acl| Some(acl.principal.as_str()) == caller;
+    let is_own = |acl: &Acl| applies_to(acl, caller);
     let may_administer = |acls: &[&Acl]| acls.iter().any(|acl| is_own(acl) && administers(acl));
     let locks_out = may_administer(surplus) && !may_administer(kept);
     let mut harmful = HashMap::new();
     for &acl in surplus {
         if locks_out && is_own(acl) {
-            harmful.insert(acl, "this command's own user would stop being an administrator");
+            harmful.insert(acl, LOCKS_OUT);
         } else if allows_everyone && !kept.iter().any(|other| covers(other, acl)) {
             harmful.insert(acl, "allow.everyone.if.no.acl.found would open the resource to all");
         }
@@ -189,6 +208,30 @@ fn harmful_removals<'a>(
         }
     }
     harmful
+}
+
+fn applies_to(acl: &Acl, caller: Option<&str>) -> bool {
+    caller.is_some_and(|caller| [caller, EVERYONE].contains(&acl.principal.as_str()))
+}
+
+/// Whether `acl` would keep `caller` from seeing or changing the ACLs.
+fn denies_administration(acl: &Acl, caller: Option<&str>) -> bool {
+    acl.resource_type == ResourceType::Cluster
+        && acl.permission == Permission::Deny
+        && [Operation::All, Operation::Alter, Operation::Describe].contains(&acl.operation)
+        && applies_to(acl, caller)
+}
+
+/// Whether `acl` is a Deny that may apply to a client that has access without any ACL.
+fn cuts_off(acl: &Acl, context: &Context) -> bool {
+    let is_anonymous = acl.principal == Principal::anonymous().to_string();
+    let may_match = |kind: &ClientKind| {
+        acl.principal == EVERYONE || is_anonymous == (*kind == ClientKind::Anonymous)
+    };
+
+    acl.permission == Permission::Deny
+        && !context.is_new_cluster
+        && context.unrestricted.iter().any(may_match)
 }
 
 /// Whether `acl` lets its principal change ACLs.

@@ -1,5 +1,7 @@
 //! One row of a plan: how the cluster differs from the file, and what keeps it from changing.
 
+use super::Line;
+
 /// The risks that the user has accepted with flags.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Allowed {
@@ -7,7 +9,7 @@ pub struct Allowed {
     pub permission_loss: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
     Create,
     Change,
@@ -25,7 +27,7 @@ pub enum Obstacle {
 
 #[derive(Clone, Debug)]
 pub struct Difference {
-    pub line: usize,
+    pub line: Line,
     pub action: Action,
     /// The kind of entry, such as `topic`.
     pub kind: &'static str,
@@ -39,7 +41,7 @@ pub struct Difference {
 pub(super) struct Entry<'a> {
     pub(super) kind: &'static str,
     pub(super) name: &'a str,
-    pub(super) line: usize,
+    pub(super) line: Line,
 }
 
 impl Entry<'_> {

@@ -7,25 +7,26 @@
 //! **Invariant:** each change is safe to repeat, also by another process at the same time.
 
 mod acls;
+mod cluster;
+mod context;
 mod difference;
 mod document;
 mod export;
 pub mod file;
+mod line;
 mod plan;
+mod prune;
 mod quotas;
 mod record_loss;
 mod schemas;
 mod settings;
 mod topics;
 mod users;
+mod warnings;
 
+pub use context::Options;
 pub use difference::{Action, Allowed, Difference, Obstacle};
 pub use export::export;
+pub use line::Line;
+use line::at_line;
 pub use plan::{Cluster, Plan};
-
-use crate::Error;
-
-/// Names the line of the file that has caused `error`.
-fn at_line(line: usize, error: impl Into<Error>) -> Error {
-    error.into().after(format_args!("line {line}: "))
-}

@@ -3,21 +3,23 @@
 use std::time::Duration;
 
 use gofka_auth::authorizer::Operation;
-use gofka_auth::principal::Principal;
 use gofka_client::blocking::{Client, wait};
 use gofka_core::error::ErrorCode;
 use gofka_core::security::SecurityRequest;
 use kafka_protocol::messages::DescribeClusterRequest;
 
 use super::acls::AclChanges;
-use super::at_line;
+use super::cluster::ClusterChanges;
+use super::context::{Context, Options};
 use super::difference::{Allowed, Difference, Entry};
 use super::file::ClusterFile;
+use super::prune::{self, Unnamed};
 use super::quotas::QuotaChanges;
 use super::schemas::SchemaChanges;
 use super::settings::{self, Alteration, Resource};
 use super::topics::TopicChanges;
 use super::users::{self, NewPassword};
+use super::{at_line, warnings};
 use crate::queue::redrive::DEAD_LETTERS;
 use crate::registry::{Registry, owner};
 use crate::{ConnectionSettings, Error, Result, clock, configs, fail, security};
@@ -38,8 +40,10 @@ pub struct Cluster {
 pub struct Plan<'a> {
     /// In the order of their lines.
     pub differences: Vec<Difference>,
+    /// What a dry run could not compare, and why.
+    pub unchecked: Vec<String>,
     file: &'a ClusterFile,
-    allowed: Allowed,
+    context: Context,
     metadata: MetadataChanges<'a>,
     passwords: Vec<NewPassword<'a>>,
     schemas: Option<SchemaChanges<'a>>,
@@ -50,22 +54,30 @@ pub struct Plan<'a> {
 /// The changes that are compared again after they are made.
 struct MetadataChanges<'a> {
     differences: Vec<Difference>,
+    cluster: ClusterChanges<'a>,
     topics: TopicChanges<'a>,
     queues: Vec<Alteration<'a>>,
     quotas: QuotaChanges<'a>,
     acls: AclChanges,
+    pruned: Unnamed,
 }
 
 impl<'a> MetadataChanges<'a> {
-    fn plan(cluster: &mut Cluster, file: &'a ClusterFile, allowed: Allowed) -> Result<Self> {
-        let Cluster { access, client, .. } = cluster;
-        let login = access.credentials.as_ref();
-        let caller = login.map(|login| Principal::user(login.user.clone()).to_string());
+    fn plan(client: &mut Client, file: &'a ClusterFile, context: &Context) -> Result<Self> {
+        let allowed = context.options.allowed;
         let mut differences = Vec::new();
+
+        let mut pruned = Unnamed::default();
+        if context.options.prunes {
+            pruned = Unnamed::find(client, file)?;
+            pruned.plan_removal(context.caller.as_deref(), &mut differences);
+        }
+
         let queues = file.queues.iter().map(|queue| {
-            (Entry { kind: "queue", name: &queue.group, line: queue.line }, &queue.settings)
+            (Entry { kind: queue.kind, name: &queue.group, line: queue.line }, &queue.settings)
         });
         Ok(Self {
+            cluster: ClusterChanges::plan(client, file, context, &mut differences)?,
             topics: TopicChanges::plan(client, &file.topics, allowed, &mut differences)?,
             queues: settings::plan(
                 client,
@@ -75,47 +87,107 @@ impl<'a> MetadataChanges<'a> {
                 &mut differences,
             )?,
             quotas: QuotaChanges::plan(client, &file.quotas, &mut differences)?,
-            acls: AclChanges::plan(client, file, allowed, caller.as_deref(), &mut differences)?,
+            acls: AclChanges::plan(client, file, context, &mut differences)?,
+            pruned,
             differences,
         })
     }
 
-    /// Sends all but the ACLs. Returns whether another client has created a topic first.
-    fn send(&self, client: &mut Client, validate_only: bool) -> Result<bool> {
-        let was_overtaken = self.topics.send(client, validate_only)?;
-        settings::alter(client, Resource::Group, &self.queues, validate_only)?;
-        self.quotas.send(client, validate_only)?;
+    fn validate(&self, client: &mut Client) -> Result<()> {
+        self.cluster.send_settings(client, true)?;
+        self.topics.create(client, true)?;
+        self.topics.alter(client, true)?;
+        settings::alter(client, Resource::Group, &self.queues, true)?;
+        self.quotas.send(client, true)?;
+        self.pruned.validate(client)
+    }
+
+    /// Sends the changes that do not affect access. Returns whether another client has created a
+    /// topic first.
+    fn send(&self, client: &mut Client, allowed: Allowed) -> Result<bool> {
+        // The plan has compared the topics' settings with the defaults as they are now.
+        self.topics.alter(client, false)?;
+        self.cluster.send_settings(client, false)?;
+        let was_overtaken = self.topics.create(client, false)?;
+        settings::alter_checked(client, Resource::Group, &self.queues, allowed)?;
+        self.quotas.send(client, false)?;
         Ok(was_overtaken)
     }
 }
 
 impl<'a> Plan<'a> {
-    /// Changes nothing. Fails if any part of the file cannot be compared.
-    pub fn new(cluster: &mut Cluster, file: &'a ClusterFile, allowed: Allowed) -> Result<Self> {
+    /// Changes nothing. Fails if a part of the file cannot be compared, except for
+    /// [`Plan::unchecked`].
+    pub fn new(cluster: &mut Cluster, file: &'a ClusterFile, options: Options) -> Result<Self> {
+        let context = Context::new(&cluster.access, &mut cluster.client, file, options)?;
+
+        let skips_passwords = options.is_dry_run
+            && file.users.iter().any(|user| user.password.is_some())
+            && check_may_alter(&mut cluster.client).is_err_and(|error| error.is_denial());
+        let mut unchecked = Vec::new();
+        if skips_passwords {
+            let why = "comparing them requires Alter permission on the cluster";
+            unchecked.push(format!("the passwords, because {why}"));
+        }
+
         let mut others = Vec::new();
-        let passwords = users::plan(cluster, file, &mut others)?;
+        let passwords = users::plan(cluster, file, !skips_passwords, &mut others)?;
         let schemas = match cluster.registry.clone() {
-            Some(registry) => Some(SchemaChanges::plan(registry, file, &mut others)?),
+            Some(registry) => match SchemaChanges::plan(registry, file, &mut others) {
+                Err(error) if options.is_dry_run && error.is_denial() => {
+                    unchecked.push(format!("the schemas: {error}"));
+                    None
+                }
+                planned => Some(planned?),
+            },
             None if file.has_schemas() => return fail!("the cluster has no schema registry"),
             None => None,
         };
-        let metadata = MetadataChanges::plan(cluster, file, allowed)?;
+        let metadata = MetadataChanges::plan(&mut cluster.client, file, &context)?;
+
         let mut differences = [&others[..], &metadata.differences].concat();
-        differences.sort_by_key(|difference| difference.line);
+        sort(&mut differences);
         others.retain(|difference| difference.obstacle.is_some());
-        Ok(Self { differences, file, allowed, metadata, passwords, schemas, unresolved: others })
+        let unresolved = others;
+        Ok(Self { differences, unchecked, file, context, metadata, passwords, schemas, unresolved })
+    }
+
+    /// What is valid, but harmful or without effect in this cluster.
+    pub fn warnings(&self, client: &mut Client) -> Result<Vec<String>> {
+        let mut found = warnings::about_topics(client, self.file, &self.metadata.topics.grown)?;
+        found.extend(warnings::about_acls(client, self.file));
+        Ok(found)
+    }
+
+    /// The users, ACLs and quotas that stay although the file does not name them. A client that may
+    /// not list them gets an error only if the file has such entries.
+    pub fn unnamed(&self, client: &mut Client) -> Result<Vec<String>> {
+        if self.context.options.prunes {
+            return Ok(Vec::new());
+        }
+
+        match prune::list(client, self.file) {
+            Err(error) if error.is_denial() && !self.file.has_access_rules() => Ok(Vec::new()),
+            listed => listed,
+        }
     }
 
     /// Asks the cluster whether it would accept the changes.
     pub fn validate(&self, cluster: &mut Cluster) -> Result<()> {
+        let metadata = &self.metadata;
         if let Some(schemas) = &self.schemas {
             schemas.validate()?;
         }
-        self.metadata.send(&mut cluster.client, true)?;
-        if !self.metadata.queues.is_empty() {
+        metadata.validate(&mut cluster.client)?;
+        if !metadata.queues.is_empty() {
             check_dead_letter_topics(&mut cluster.client, self.file)?;
         }
-        if !self.passwords.is_empty() || !self.metadata.acls.is_empty() {
+
+        if !self.passwords.is_empty()
+            || !metadata.acls.is_empty()
+            || metadata.pruned.has_users()
+            || metadata.cluster.changes_access()
+        {
             check_may_alter(&mut cluster.client)?;
         }
         Ok(())
@@ -127,6 +199,7 @@ impl<'a> Plan<'a> {
         if acls.needs_preparation || self.passwords.iter().any(|password| password.is_new_user) {
             security::try_request(cluster.client.any(), &SecurityRequest::PrepareForUsers)?;
         }
+
         // New ACLs may lock out any caller but a node's owner, so the others create them late.
         let has_acls_first = !acls.is_empty() && owner::is_owner(cluster.client.any())?;
         if has_acls_first {
@@ -135,31 +208,37 @@ impl<'a> Plan<'a> {
         if let Some(schemas) = self.schemas.take() {
             schemas.register()?;
         }
-        let was_overtaken = self.metadata.send(&mut cluster.client, false)?;
+        let was_overtaken =
+            self.metadata.send(&mut cluster.client, self.context.options.allowed)?;
         if !has_acls_first {
             acls.create(&mut cluster.client)?;
         }
+
         let caller = cluster.access.credentials.as_ref().map(|login| &login.user);
         let (own, others): (Vec<_>, Vec<_>) =
             self.passwords.iter().partition(|password| Some(&password.user.name) == caller);
         others.iter().try_for_each(|password| password.set(cluster))?;
+        self.metadata.cluster.send_access(&mut cluster.client)?;
+        self.metadata.pruned.remove(&mut cluster.client)?;
         acls.remove(&mut cluster.client)?;
-        let remaining = self.confirm(cluster, was_overtaken)?;
+
+        let remaining = self.confirm(&mut cluster.client, was_overtaken)?;
         // This closes the caller's connections.
         own.iter().try_for_each(|password| password.set(cluster))?;
         self.unresolved.extend(remaining);
-        self.unresolved.sort_by_key(|difference| difference.line);
+        sort(&mut self.unresolved);
         Ok(self.unresolved)
     }
 
     /// Waits until the broker shows the changes, so that the next run finds nothing to do.
-    fn confirm(&self, cluster: &mut Cluster, was_overtaken: bool) -> Result<Vec<Difference>> {
+    fn confirm(&self, client: &mut Client, was_overtaken: bool) -> Result<Vec<Difference>> {
         let mut remaining = Vec::new();
         wait_until(&mut || {
-            let changes = MetadataChanges::plan(cluster, self.file, self.allowed)?;
+            let changes = MetadataChanges::plan(client, self.file, &self.context)?;
             if was_overtaken {
                 // A producer may have created the topic with the broker's defaults.
-                changes.topics.send(&mut cluster.client, false)?;
+                changes.topics.alter(client, false)?;
+                changes.topics.create(client, false)?;
             }
             remaining = changes.differences;
             Ok(remaining.iter().all(|difference| difference.obstacle.is_some()))
@@ -175,6 +254,11 @@ impl<'a> Plan<'a> {
             )),
         }
     }
+}
+
+/// What the file does not name comes last.
+fn sort(differences: &mut [Difference]) {
+    differences.sort_by_key(|difference| (!difference.line.is_in_file(), difference.line));
 }
 
 /// Brokers accept a name without their prefix, but then write no dead letters to that topic.

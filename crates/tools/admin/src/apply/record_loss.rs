@@ -13,6 +13,7 @@ pub(super) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
         | "min.compaction.lag.ms"
         | "max.compaction.lag.ms" => match (limit(old), new.and_then(limit)) {
             (Some(old), Some(new)) => new < old,
+            (None, Some(u64::MAX)) => false,
             _ => true,
         },
         // Each policy deletes records that the other one keeps.

@@ -3,7 +3,7 @@
 //! A schema may import one that is not registered yet. Until then, that one has a provisional
 //! version number, and whatever depends on it is checked here instead of by the registry.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use gofka_schema::Direction;
 use serde_json::{Value, json};
@@ -37,29 +37,104 @@ impl<'a> SchemaChanges<'a> {
         differences: &mut Vec<Difference>,
     ) -> Result<Self> {
         let mut changes = Self { registry, levels: BTreeMap::new(), versions: Vec::new() };
-        let mut levels = BTreeMap::new();
-        for schema in &file.schemas {
-            let entry = Entry { kind: "schema", name: &schema.subject, line: schema.line };
-            if let Some(new) = &schema.compatibility {
-                if levels.insert(entry.name, new).is_some_and(|other| other != new) {
-                    return Err(about(schema, "an earlier entry has another compatibility"));
-                }
-                let old = changes.registry.compatibility(Some(entry.name));
-                let old = old.map_err(|error| about(schema, error))?;
-                if old != *new && changes.levels.insert(entry.name, schema).is_none() {
-                    let detail = format!("compatibility: {old} -> {new}");
-                    differences.push(entry.differs(Action::Change, detail));
-                }
-            }
-            let planned =
-                changes.plan_version(schema, file).map_err(|error| about(schema, error))?;
+        changes.plan_levels(file, differences)?;
+
+        changes.plan_versions(file, file.schemas.iter().collect())?;
+        let overtaken = changes.find_overtaken();
+        for schema in &overtaken {
+            let advice = "a later entry is registered already, and this one would become the \
+                          latest version; remove this entry";
+            differences
+                .push(entry(schema).differs(Action::Create, "an old version").manually(advice));
+        }
+        if !overtaken.is_empty() {
+            changes.plan_again_without(file, &overtaken)?;
+        }
+
+        for (index, planned) in changes.versions.iter().enumerate() {
             if planned.is_new {
                 let detail = format!("a new version in {}", planned.definition.format_name());
-                differences.push(entry.differs(Action::Create, detail));
+                differences.push(entry(planned.schema).differs(Action::Create, detail));
+            } else {
+                differences.extend(check_order(planned, &changes.versions[..index]));
             }
-            changes.versions.push(planned);
         }
         Ok(changes)
+    }
+
+    fn plan_levels(
+        &mut self,
+        file: &'a ClusterFile,
+        differences: &mut Vec<Difference>,
+    ) -> Result<()> {
+        let mut levels = BTreeMap::new();
+        for schema in &file.schemas {
+            let Some(new) = &schema.compatibility else { continue };
+            let subject = schema.subject.as_str();
+            if levels.insert(subject, new).is_some_and(|other| other != new) {
+                return Err(about(schema, "an earlier entry has another compatibility"));
+            }
+
+            let old = self.registry.compatibility(Some(subject));
+            let old = old.map_err(|error| about(schema, error))?;
+            if old != *new && self.levels.insert(subject, schema).is_none() {
+                let detail = format!("compatibility: {old} -> {new}");
+                differences.push(entry(schema).differs(Action::Change, detail));
+            }
+        }
+        Ok(())
+    }
+
+    fn plan_versions(&mut self, file: &ClusterFile, schemas: Vec<&'a Schema>) -> Result<()> {
+        self.versions.clear();
+        for schema in schemas {
+            let planned = self.plan_version(schema, file).map_err(|error| about(schema, error))?;
+            self.versions.push(planned);
+        }
+        Ok(())
+    }
+
+    /// The new entries that come before a registered version of their subject.
+    fn find_overtaken(&self) -> Vec<&'a Schema> {
+        let mut registered = HashSet::new();
+        let mut overtaken = Vec::new();
+
+        for Planned { schema, definition, is_new, .. } in self.versions.iter().rev() {
+            let subject = schema.subject.as_str();
+            if !is_new {
+                registered.insert(subject);
+            } else if registered.contains(subject) {
+                // Another run may have registered both since the first look-up.
+                if !matches!(self.look_up(subject, definition), Ok(Some(_))) {
+                    overtaken.push(*schema);
+                }
+            }
+        }
+        overtaken
+    }
+
+    /// Fails if another entry imports one of the `skipped`.
+    fn plan_again_without(&mut self, file: &ClusterFile, skipped: &[&'a Schema]) -> Result<()> {
+        let is_skipped = |schema: &Schema| skipped.iter().any(|other| std::ptr::eq(*other, schema));
+
+        let mut kept = Vec::new();
+        for planned in self.versions.iter().filter(|planned| !is_skipped(planned.schema)) {
+            for import in &planned.definition.references {
+                let import = import.qualified(&planned.schema.subject);
+                if let Some(imported) = self.new_version(&import.subject, import.version)
+                    && is_skipped(imported.schema)
+                {
+                    let why = format!(
+                        "it imports the version in {}, which cannot be registered, because a later \
+                         one is registered already",
+                        imported.schema.line
+                    );
+                    return Err(about(planned.schema, why));
+                }
+            }
+            kept.push(planned.schema);
+        }
+        self.plan_versions(file, kept)
     }
 
     fn plan_version(&self, schema: &'a Schema, file: &ClusterFile) -> Result<Planned<'a>> {
@@ -82,7 +157,8 @@ impl<'a> SchemaChanges<'a> {
         self.versions.iter().filter(move |planned| planned.schema.subject == subject)
     }
 
-    /// A reference without a version means the nearest entry above, or else the latest version.
+    /// A reference without a version means the nearest entry above, or else the latest version. One
+    /// with a version means the entry with that `version`, or else the registry's.
     fn with_references(&self, schema: &Schema, mut definition: Definition) -> Result<Definition> {
         let mut references = Vec::new();
         for (name, target) in &schema.references {
@@ -91,6 +167,8 @@ impl<'a> SchemaChanges<'a> {
                 Reference { name: name.clone(), subject: subject.to_owned(), version: 0 };
             let imported = reference.qualified(&schema.subject).subject;
             let above = self.of_subject(&imported).last().map(|planned| planned.number);
+            let labelled = self.of_subject(&imported).find(|it| it.schema.version == version);
+            let version = version.map(|number| labelled.map_or(number, |planned| planned.number));
             let version = match version.or(above) {
                 Some(version) => version,
                 None => self.registry.live_versions(&imported)?.pop().ok_or_else(|| {
@@ -256,6 +334,27 @@ impl<'a> SchemaChanges<'a> {
             None => fail!("the registry has accepted the schema, but does not find it"),
         }
     }
+}
+
+fn entry(schema: &Schema) -> Entry<'_> {
+    Entry { kind: "schema", name: &schema.subject, line: schema.line }
+}
+
+/// A difference if the registry has `planned` before one of the entries `above` it.
+fn check_order(planned: &Planned<'_>, above: &[Planned<'_>]) -> Option<Difference> {
+    let subject = &planned.schema.subject;
+    let mut above = above.iter().filter(|other| other.schema.subject == *subject && !other.is_new);
+    if above.clone().any(|other| other.number == planned.number) {
+        return None;
+    }
+
+    let later = above.find(|other| other.number > planned.number)?;
+    let detail = format!(
+        "it is version {}, but the earlier entry in {} is version {}",
+        planned.number, later.schema.line, later.number
+    );
+    let advice = "reorder the entries, or delete the wrong version with gofka schema delete";
+    Some(entry(planned.schema).differs(Action::Change, detail).manually(advice))
 }
 
 /// Those of the `earlier` versions that `level` compares a new one with, the newest first.

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{Target, text};
-use gofka_core::config::{ConfigSource, group_key, topic_key};
+use gofka_core::config::{ConfigSource, any_broker_key, group_key, topic_key};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 use kafka_protocol::messages::incremental_alter_configs_request::{
@@ -27,13 +27,16 @@ const BATCH: usize = 200;
 #[derive(Clone, Copy)]
 pub(super) enum Resource {
     Topic = 2,
+    /// With an empty name, all brokers.
+    Broker = 4,
     Group = 32,
 }
 
 /// New values for the settings of one resource. `None` returns a setting to its default.
+#[derive(Clone)]
 pub(super) struct Alteration<'a> {
-    entry: Entry<'a>,
-    values: Vec<(String, Option<&'a str>)>,
+    pub(super) entry: Entry<'a>,
+    pub(super) values: Vec<(String, Option<&'a str>)>,
 }
 
 /// Gets the index and the settings of an entry.
@@ -95,11 +98,7 @@ pub(super) fn plan<'a>(
         let current = current.map_err(|error| at_line(entry.line, error))?;
         let values = changed_values(settings, current);
         // Settings depend on each other, so those of one resource change together or not at all.
-        let is_held = !allowed.data_loss
-            && values.iter().any(|(name, new)| {
-                let new = new.map(|new| normal(name, new));
-                record_loss::is_possible(name, &value_of(current, name), new.as_deref())
-            });
+        let is_held = !allowed.data_loss && may_lose_records(&values, current);
         for (name, new) in &values {
             let line = settings.values.get(name).map_or(entry.line, |setting| setting.line);
             let old = value_of(current, name);
@@ -117,6 +116,13 @@ pub(super) fn plan<'a>(
         Ok(())
     })?;
     Ok(alterations)
+}
+
+fn may_lose_records(values: &[(String, Option<&str>)], current: &[Current]) -> bool {
+    values.iter().any(|(name, new)| {
+        let new = new.map(|new| normal(name, new));
+        record_loss::is_possible(name, &value_of(current, name), new.as_deref())
+    })
 }
 
 fn changed_values<'a>(wanted: &'a Settings, current: &[Current]) -> Vec<(String, Option<&'a str>)> {
@@ -140,21 +146,48 @@ fn changed_values<'a>(wanted: &'a Settings, current: &[Current]) -> Vec<(String,
     values
 }
 
-fn find<'a>(current: &'a [Current], name: &str) -> Option<&'a Current> {
+pub(super) fn find<'a>(current: &'a [Current], name: &str) -> Option<&'a Current> {
     current.iter().find(|setting| setting.name.as_str() == name)
 }
 
-fn value_of(current: &[Current], name: &str) -> String {
+pub(super) fn value_of(current: &[Current], name: &str) -> String {
     normal(name, find(current, name).and_then(|found| found.value.as_deref()).unwrap_or_default())
 }
 
 /// The spelling in which brokers report a value.
-fn normal(name: &str, value: &str) -> String {
+pub(super) fn normal(name: &str, value: &str) -> String {
     let value = value.trim().to_owned();
-    match topic_key(name).or_else(|| group_key(name)) {
+    match topic_key(name).or_else(|| group_key(name)).or_else(|| any_broker_key(name)) {
         Some(key) => key.normal(value),
         None => value,
     }
+}
+
+/// Makes the changes that the user has accepted. Others may have changed the settings since the
+/// plan, so each batch is checked again. What would now lose records stays a difference.
+pub(super) fn alter_checked(
+    client: &mut Client,
+    resource: Resource,
+    alterations: &[Alteration<'_>],
+    allowed: Allowed,
+) -> Result<()> {
+    if allowed.data_loss {
+        return alter(client, resource, alterations, false);
+    }
+
+    for batch in alterations.chunks(BATCH) {
+        let entries: Vec<_> = batch.iter().map(|alteration| alteration.entry).collect();
+        let mut safe = Vec::new();
+        describe(client, resource, &entries, &mut |index, current| {
+            let current = current.map_err(|error| at_line(entries[index].line, error))?;
+            if !may_lose_records(&batch[index].values, current) {
+                safe.push(batch[index].clone());
+            }
+            Ok(())
+        })?;
+        alter(client, resource, &safe, false)?;
+    }
+    Ok(())
 }
 
 pub(super) fn alter(

@@ -28,8 +28,9 @@ const ASSUMED_PARTITIONS: i32 = 20;
 
 pub(super) struct TopicChanges<'a> {
     new: Vec<&'a Topic>,
-    grown: Vec<(&'a Topic, i32)>,
+    pub(super) grown: Vec<(&'a Topic, i32)>,
     altered: Vec<Alteration<'a>>,
+    allowed: Allowed,
 }
 
 impl<'a> TopicChanges<'a> {
@@ -78,11 +79,19 @@ impl<'a> TopicChanges<'a> {
             }
         }
         let altered = settings::plan(client, Resource::Topic, existing, allowed, differences)?;
-        Ok(Self { new, grown, altered })
+        Ok(Self { new, grown, altered, allowed })
     }
 
-    /// Returns whether another client has created one of the new topics first.
-    pub(super) fn send(&self, client: &mut Client, validate_only: bool) -> Result<bool> {
+    /// Changes the settings of the topics that exist.
+    pub(super) fn alter(&self, client: &mut Client, validate_only: bool) -> Result<()> {
+        if validate_only {
+            return settings::alter(client, Resource::Topic, &self.altered, true);
+        }
+        settings::alter_checked(client, Resource::Topic, &self.altered, self.allowed)
+    }
+
+    /// Creates topics and partitions. Returns whether another client has created a topic first.
+    pub(super) fn create(&self, client: &mut Client, validate_only: bool) -> Result<bool> {
         let mut was_overtaken = false;
         let mut rest = &self.new[..];
         while !rest.is_empty() {
@@ -96,7 +105,6 @@ impl<'a> TopicChanges<'a> {
             was_overtaken |= create(client, batch, validate_only)?;
             rest = later;
         }
-        settings::alter(client, Resource::Topic, &self.altered, validate_only)?;
         for (topic, count) in &self.grown {
             grow(client, topic, *count, validate_only)?;
         }
@@ -174,7 +182,7 @@ fn create(client: &mut Client, topics: &[&Topic], validate_only: bool) -> Result
         let topic = topics.iter().find(|topic| topic.name == result.name.as_str());
         let what = format!("topic {}", result.name.as_str());
         check_operation(Operation::Create, &what, result.error_code, result.error_message.as_ref())
-            .map_err(|error| at_line(topic.map_or(0, |topic| topic.line), error))
+            .map_err(|error| at_line(topic.map(|topic| topic.line).unwrap_or_default(), error))
     }))?;
     Ok(response.topics.iter().any(|result| result.error_code == exists))
 }

@@ -18,6 +18,7 @@ pub(super) struct NewPassword<'a> {
 pub(super) fn plan<'a>(
     cluster: &mut Cluster,
     file: &'a ClusterFile,
+    compares_passwords: bool,
     differences: &mut Vec<Difference>,
 ) -> Result<Vec<NewPassword<'a>>> {
     let mut changes = Vec::new();
@@ -25,6 +26,11 @@ pub(super) fn plan<'a>(
         let entry = Entry { kind: "user", name: &user.name, line: user.line };
         let mechanisms = scram::mechanisms_of(&mut cluster.client, &user.name);
         let is_new_user = mechanisms.map_err(|error| at_line(user.line, error))?.is_empty();
+        if !compares_passwords && user.password.is_some() {
+            differences.extend(is_new_user.then(|| entry.differs(Action::Create, "")));
+            continue;
+        }
+
         let Some(password) = user.read_password(file)? else {
             if is_new_user {
                 let advice = "a new user requires password_file or password_env";

@@ -61,6 +61,7 @@ impl Settings {
         let mut written = self.remaining();
         let sources = Sources {
             file: &|path| std::fs::read(path),
+            real_path: &|path| std::fs::canonicalize(path),
             variable: &|name| std::env::var(name).ok(),
         };
         let declared = Providers::new(&written, sources);

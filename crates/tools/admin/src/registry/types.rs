@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use gofka_core::error::ErrorCode;
 use gofka_schema::Format;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -98,7 +99,9 @@ impl From<RegistryError> for String {
 
 impl From<RegistryError> for Error {
     fn from(error: RegistryError) -> Self {
-        error.to_string().into()
+        // The permissions of a subject are those of its topic.
+        let code = (error.status() == Some(403)).then_some(ErrorCode::TopicAuthorizationFailed);
+        Self { code, message: error.to_string() }
     }
 }
 

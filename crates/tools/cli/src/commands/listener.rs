@@ -1,5 +1,7 @@
 //! `gofka listener`: lists or disables unauthenticated access.
 
+use std::collections::BTreeSet;
+
 use clap::Subcommand;
 use gofka_admin::security::{self, try_request};
 use gofka_admin::{List, Result, list};
@@ -45,9 +47,27 @@ impl Subcommands<Action> {
             Action::Close { local: true } => PlainAccess::Closed,
             Action::Open => PlainAccess::Open,
         };
+
+        // Afterwards, the other nodes may refuse this client.
+        let warnings =
+            if plain == PlainAccess::Local { warnings(&mut client)? } else { BTreeSet::new() };
         security::query(&mut client, &SecurityRequest::SetPlainAccess(plain))?;
+        for warning in warnings {
+            say(&format!("gofka: warning: {warning}"));
+        }
         Ok(())
     }
+}
+
+/// The warnings about access of the nodes that are reachable from here.
+fn warnings(client: &mut Client) -> Result<BTreeSet<String>> {
+    let mut statuses = vec![security::visible_status(client.any())];
+    for id in client.ids()? {
+        statuses.push(client.node(id).ok().and_then(security::visible_status));
+    }
+
+    let reports = statuses.into_iter().flatten().filter_map(|status| status.access);
+    Ok(reports.flat_map(|access| access.warnings).collect())
 }
 
 /// The remote clients that have used the unauthenticated listeners, according to the brokers that

@@ -36,5 +36,6 @@ fn convert(json: &str, whole: &str, lines: &Lines) -> serde_json::Result<Node> {
         Some(b'n') => Value::Null,
         _ => Value::Number(json.to_owned()),
     };
-    Ok(Node { line: lines.at(json.as_ptr().addr() - whole.as_ptr().addr()), value })
+    let line = lines.at(json.as_ptr().addr() - whole.as_ptr().addr());
+    Ok(Node { line: line.into(), value })
 }

@@ -8,7 +8,7 @@ mod toml;
 mod yaml;
 
 use crate::Result;
-pub(super) use node::{Fields, Node, Value};
+pub(super) use node::{Fields, Node, Value, without_exponent};
 
 /// The first line with content decides the syntax, so the file may have any name, or be a pipe.
 pub(super) fn parse(text: &str) -> Result<Node> {

@@ -5,13 +5,13 @@ use std::str::FromStr;
 
 use gofka_core::config::nearest;
 
-use crate::apply::at_line;
+use crate::apply::{Line, at_line};
 use crate::{Error, Result};
 
 /// Has no `Debug`, because it may contain passwords.
 #[derive(Clone)]
 pub(crate) struct Node {
-    pub(crate) line: usize,
+    pub(crate) line: Line,
     pub(crate) value: Value,
 }
 
@@ -42,6 +42,16 @@ impl Lines {
 impl Node {
     pub(crate) fn error(&self, why: impl Into<Error>) -> Error {
         at_line(self.line, why)
+    }
+
+    /// Names the file of this value and of all values in it.
+    pub(crate) fn set_file(&mut self, file: &'static str) {
+        self.line.file = file;
+        match &mut self.value {
+            Value::List(items) => items.iter_mut().for_each(|item| item.set_file(file)),
+            Value::Table(members) => members.iter_mut().for_each(|(_, node)| node.set_file(file)),
+            _ => {}
+        }
     }
 
     /// A single value as text. `name` is its field, for the error.
@@ -112,9 +122,22 @@ fn shortest(number: &str) -> String {
         .unwrap_or_else(|| number.to_owned())
 }
 
+/// `text`, or its digits if it is a whole number as Helm prints it, such as `6.048e+08`.
+pub(crate) fn without_exponent(text: String) -> String {
+    match text.parse::<f64>() {
+        // Helm rounds the largest `i64` up by one, and the cast takes that back.
+        Ok(number)
+            if text.contains("e+") && number.fract() == 0.0 && number.abs() <= i64::MAX as f64 =>
+        {
+            (number as i64).to_string()
+        }
+        _ => text,
+    }
+}
+
 /// A table with known fields. A field that is null counts as absent.
 pub(crate) struct Fields<'a> {
-    line: usize,
+    line: Line,
     members: &'a [(String, Node)],
 }
 
@@ -122,6 +145,11 @@ impl<'a> Fields<'a> {
     pub(crate) fn get(&self, name: &str) -> Option<&'a Node> {
         let (_, node) = self.members.iter().find(|(field, _)| field == name)?;
         (!matches!(node.value, Value::Null)).then_some(node)
+    }
+
+    /// Whether the field is there, but has no value.
+    pub(crate) fn is_null(&self, name: &str) -> bool {
+        self.members.iter().any(|(field, _)| field == name) && self.get(name).is_none()
     }
 
     pub(crate) fn text(&self, name: &str) -> Result<Option<String>> {

@@ -43,5 +43,5 @@ fn convert(value: &DeValue<'_>, offset: usize, lines: &Lines) -> Result<Node> {
             Value::Table(members)
         }
     };
-    Ok(Node { line, value })
+    Ok(Node { line: line.into(), value })
 }

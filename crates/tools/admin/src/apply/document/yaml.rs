@@ -12,6 +12,7 @@ use crate::Result;
 use crate::apply::at_line;
 
 const DEPTH_MAX: usize = 64;
+const INDENTATION_MAX: usize = 16;
 /// The memory for all copies that anchors and aliases make.
 const COPIED_BYTES_MAX: usize = 64 << 20;
 
@@ -21,6 +22,32 @@ pub(super) fn parse(text: &str) -> Result<Node> {
         let line = Lines::new(text).at(offset);
         return Err(at_line(line, "the text has a zero byte; save the file as UTF-8"));
     }
+
+    read(text).or_else(|error| match with_indented_brackets(text) {
+        Some(indented) => read(&indented),
+        None => Err(error),
+    })
+}
+
+/// The standard does not allow a closing bracket at the start of a line, but most parsers do.
+/// Returns `None` if the text has none.
+fn with_indented_brackets(text: &str) -> Option<String> {
+    let mut indented = String::new();
+    let mut depth = 0;
+
+    for line in text.split_inclusive('\n') {
+        if line.starts_with([']', '}']) {
+            indented.push_str(&" ".repeat(depth.clamp(1, INDENTATION_MAX)));
+        } else if !line.trim().is_empty() && !line.starts_with('#') {
+            depth = line.len() - line.trim_start_matches(' ').len();
+        }
+        indented.push_str(line);
+    }
+
+    (indented.len() > text.len()).then_some(indented)
+}
+
+fn read(text: &str) -> Result<Node> {
     let mut reader =
         Reader { parser: Parser::new_from_str(text), anchors: HashMap::new(), copied_bytes: 0 };
     let mut root = None;
@@ -37,7 +64,7 @@ pub(super) fn parse(text: &str) -> Result<Node> {
             _ => {}
         }
     }
-    Ok(root.unwrap_or(Node { line: 1, value: Value::Table(Vec::new()) }))
+    Ok(root.unwrap_or(Node { line: 1.into(), value: Value::Table(Vec::new()) }))
 }
 
 struct Reader<'a> {
@@ -93,7 +120,7 @@ impl<'a> Reader<'a> {
             }
             _ => return Ok(None),
         };
-        let node = Node { line, value };
+        let node = Node { line: line.into(), value };
         if anchor != 0 {
             count_copy(&node, depth, line, &mut self.copied_bytes)?;
             self.anchors.insert(anchor, node.clone());

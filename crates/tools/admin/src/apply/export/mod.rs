@@ -1,5 +1,6 @@
 //! Describes a cluster as a YAML file, which changes nothing when it is applied there.
 
+mod cluster;
 mod schemas;
 mod yaml;
 
@@ -15,6 +16,7 @@ use kafka_protocol::messages::{
 };
 use serde_json::{Map, Value, json};
 
+use super::Line;
 use super::difference::Entry;
 use super::file::{DEFAULT_ENTITY, ENTITY_FIELDS, RESOURCES};
 use super::plan::Cluster;
@@ -22,18 +24,22 @@ use super::settings::{self, Resource};
 use super::topics::replication_factor;
 use crate::registry::{Registry, RegistryError};
 use crate::users::scram;
-use crate::{Result, acls, check_operation, quotas};
+use crate::{Result, acls, check_operation, quotas, security};
+use yaml::Item;
 
-/// The fields of one entry, in their order.
-type Item = Vec<(&'static str, Value)>;
+const USUAL_REPLICAS: usize = 3;
 
 /// `note` gets a sentence for each part of the cluster that the file lacks.
 pub fn export(cluster: &mut Cluster, note: &mut dyn FnMut(&str)) -> Result<String> {
     let client = &mut cluster.client;
-    let mut text = yaml::list("topics", &topics(client)?);
+    let status = security::visible_status(client.any());
+    let mut text = yaml::table("cluster", &cluster::item(client, status.as_ref(), note)?);
+    text += &yaml::list("topics", &topics(client)?);
     // Older brokers have no share groups.
     if client.any().supports::<ListConfigResourcesRequest>(1) {
-        text += &yaml::list("queues", &queues(client)?);
+        let (queues, groups) = queues_and_groups(client)?;
+        text += &yaml::list("queues", &queues);
+        text += &yaml::list("groups", &groups);
     }
     if client.any().supports::<DescribeUserScramCredentialsRequest>(0) {
         let users = scram::described(client, None)?;
@@ -54,10 +60,13 @@ pub fn export(cluster: &mut Cluster, note: &mut dyn FnMut(&str)) -> Result<Strin
     } else {
         note("quotas are not exported, because this broker cannot list them");
     }
-    match cluster.registry.as_ref().filter(|registry| !yields_to_another(registry)) {
+    let registry = cluster.registry.as_ref().filter(|registry| !yields_to_another(registry));
+    match registry {
         Some(registry) => text += &yaml::list("schemas", &schemas::items(registry)?),
         None => note("schemas are not exported; pass --registry URL to include them"),
     }
+
+    cluster::note_other_omissions(client, status.as_ref(), registry, note)?;
     Ok(text)
 }
 
@@ -73,37 +82,52 @@ fn yields_to_another(registry: &Registry) -> bool {
 fn topics(client: &mut Client) -> Result<Vec<Item>> {
     let mut topics = client.topics(None)?;
     topics.retain(|topic| !topic.is_internal && name_of(topic) != SCHEMAS);
-    let entries: Vec<_> =
-        topics.iter().map(|topic| Entry { kind: "topic", name: name_of(topic), line: 0 }).collect();
+    let entries: Vec<_> = topics
+        .iter()
+        .map(|topic| Entry { kind: "topic", name: name_of(topic), line: Line::default() })
+        .collect();
     let configs = overrides(client, Resource::Topic, &entries)?;
-    let items = topics.iter().zip(configs).map(|(topic, config)| {
-        vec![
-            ("name", name_of(topic).into()),
-            ("partitions", topic.partitions.len().into()),
-            ("replication_factor", replication_factor(topic).into()),
-            ("config", config.into()),
-        ]
-    });
-    Ok(items.collect())
+    let brokers = client.ids()?.len();
+
+    let mut items = Vec::new();
+    for (topic, config) in topics.iter().zip(configs) {
+        let mut item =
+            vec![("name", name_of(topic).into()), ("partitions", topic.partitions.len().into())];
+
+        // A small cluster could not have more replicas, and adds some when it grows.
+        let factor = replication_factor(topic);
+        if brokers >= USUAL_REPLICAS || usize::try_from(factor) != Ok(brokers) {
+            item.push(("replication_factor", factor.into()));
+        }
+        item.push(("config", config.into()));
+        items.push(item);
+    }
+    Ok(items)
 }
 
-/// The groups with settings for share groups. A cluster does not store the topic of a queue.
-fn queues(client: &mut Client) -> Result<Vec<Item>> {
+/// The groups with settings for share groups, and those with other settings. A cluster does not
+/// store the topic of a queue.
+fn queues_and_groups(client: &mut Client) -> Result<(Vec<Item>, Vec<Item>)> {
     let request =
         ListConfigResourcesRequest::default().with_resource_types(vec![Resource::Group as i8]);
     let response = client.any().call(1, &request)?;
     check_operation(Operation::DescribeConfigs, "queues", response.error_code, None)?;
     let groups = response.config_resources.iter();
-    let mut entries: Vec<_> =
-        groups.map(|group| Entry { kind: "group", name: &group.resource_name, line: 0 }).collect();
+    let mut entries: Vec<_> = groups
+        .map(|group| Entry { kind: "group", name: &group.resource_name, line: Line::default() })
+        .collect();
     entries.sort_by_key(|entry| entry.name);
-    let mut items = Vec::new();
+
+    let mut queues = Vec::new();
+    let mut groups = Vec::new();
     for (entry, config) in entries.iter().zip(overrides(client, Resource::Group, &entries)?) {
         if config.keys().any(|name| name.starts_with("share.") || name.starts_with("errors.")) {
-            items.push(vec![("group", entry.name.into()), ("config", config.into())]);
+            queues.push(vec![("group", entry.name.into()), ("config", config.into())]);
+        } else if !config.is_empty() {
+            groups.push(vec![("name", entry.name.into()), ("config", config.into())]);
         }
     }
-    Ok(items)
+    Ok((queues, groups))
 }
 
 fn overrides(

@@ -1,17 +1,17 @@
 //! Exports the versions of all subjects, each after its predecessors and after what it imports.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 
 use serde_json::{Map, json};
 
-use super::Item;
+use super::yaml::Item;
 use crate::Result;
 use crate::apply::schemas::{compared_versions, conflict_in_registry};
 use crate::registry::sample::is_sample;
 use crate::registry::{Registry, Version, about};
 
 /// The level of a new registry.
-const DEFAULT_LEVEL: &str = "BACKWARD";
+pub(super) const DEFAULT_LEVEL: &str = "BACKWARD";
 
 pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
     let mut waiting: BTreeMap<String, VecDeque<Version>> = BTreeMap::new();
@@ -25,6 +25,13 @@ pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
             waiting.entry(subject.clone()).or_default().push_back(version);
         }
     }
+    // After a deletion, another registry gives the versions other numbers.
+    let is_numbered = |versions: &VecDeque<Version>| {
+        versions.iter().map(|it| it.number).eq((1..).take(versions.len()))
+    };
+    let with_gaps = waiting.iter().filter(|(_, versions)| !is_numbered(versions));
+    let with_gaps: HashSet<_> = with_gaps.map(|(subject, _)| subject.clone()).collect();
+
     let mut written = BTreeMap::new();
     let mut items = Vec::new();
     while let Some((subject, version)) = take_next(&mut waiting) {
@@ -37,6 +44,9 @@ pub(super) fn items(registry: &Registry) -> Result<Vec<Item>> {
         }
         if is_forced || (earlier.is_empty() && level != DEFAULT_LEVEL) {
             item.insert(1, ("compatibility", level.into()));
+        }
+        if with_gaps.contains(&subject) {
+            item.insert(1, ("version", version.number.into()));
         }
         earlier.push(version.number);
         items.push(item);

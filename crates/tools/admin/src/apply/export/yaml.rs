@@ -4,7 +4,8 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::Item;
+/// The fields of one entry, in their order.
+pub(super) type Item = Vec<(&'static str, Value)>;
 
 /// Words that some YAML parsers do not read as text.
 const KEYWORDS: [&str; 9] = ["null", "true", "false", "yes", "no", "on", "off", "y", "n"];
@@ -14,18 +15,32 @@ pub(super) fn list(name: &str, items: &[Item]) -> String {
     let mut text = if items.is_empty() { String::new() } else { format!("{name}:\n") };
     for item in items {
         for (index, (field, value)) in item.iter().enumerate() {
-            let _ = write!(text, "  {} {field}:", if index == 0 { '-' } else { ' ' });
-            if let Some(members) = value.as_object().filter(|members| !members.is_empty()) {
-                for (key, member) in members {
-                    let _ = write!(text, "\n      {}: {}", scalar(key), inline(member));
-                }
-            } else {
-                let _ = write!(text, " {}", inline(value));
-            }
-            text.push('\n');
+            write_field(&mut text, if index == 0 { "  - " } else { "    " }, field, value);
         }
     }
     text
+}
+
+/// An empty table is left out.
+pub(super) fn table(name: &str, item: &Item) -> String {
+    let mut text = if item.is_empty() { String::new() } else { format!("{name}:\n") };
+    for (field, value) in item {
+        write_field(&mut text, "  ", field, value);
+    }
+    text
+}
+
+fn write_field(text: &mut String, prefix: &str, field: &str, value: &Value) {
+    let _ = write!(text, "{prefix}{field}:");
+    if let Some(members) = value.as_object().filter(|members| !members.is_empty()) {
+        let indentation = " ".repeat(prefix.len() + 2);
+        for (key, member) in members {
+            let _ = write!(text, "\n{indentation}{}: {}", scalar(key), inline(member));
+        }
+    } else {
+        let _ = write!(text, " {}", inline(value));
+    }
+    text.push('\n');
 }
 
 fn inline(value: &Value) -> String {

@@ -2,6 +2,7 @@
 
 use gofka_auth::authorizer::{Acl, CLUSTER_NAME, PatternType, Permission, ResourceType, WILDCARD};
 
+use crate::apply::Line;
 use crate::apply::document::{Fields, Node};
 use crate::{Result, acls};
 
@@ -15,14 +16,14 @@ pub(in crate::apply) const RESOURCES: [(&str, ResourceType); 5] = [
 ];
 
 pub(in crate::apply) struct AclEntry {
-    pub(in crate::apply) line: usize,
+    pub(in crate::apply) line: Line,
     pub(in crate::apply) principal: String,
     /// Empty if the entry has only a principal.
     pub(in crate::apply) acls: Vec<Acl>,
 }
 
 impl AclEntry {
-    pub(super) fn parse(node: &Node) -> Result<Self> {
+    pub(super) fn parse(node: &Node, warnings: &mut Vec<String>) -> Result<Self> {
         let mut known = vec!["principal", "allow", "deny", "host", "pattern", "cluster"];
         known.extend(RESOURCES.map(|(field, _)| field));
         let fields = node.fields("an ACL", &known)?;
@@ -67,6 +68,15 @@ impl AclEntry {
         }
         if entry.acls.is_empty() {
             return Err(node.error("an ACL requires operations in allow or deny"));
+        }
+
+        if fields.is_null("host") {
+            let why = "host has no value, so the ACL applies to every host; give it an address, or \
+                       remove it";
+            warnings.push(node.line.before(why));
+        }
+        if pattern.is_none() {
+            warnings.extend(acls::misleading_name(&entry.acls[0]).map(|why| node.line.before(why)));
         }
         Ok(entry)
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use gofka_core::quota::{CLIENT_ID, IP, QuotaKey, USER};
 
 use crate::Result;
+use crate::apply::Line;
 use crate::apply::document::Node;
 use crate::quotas::{self, Entity};
 
@@ -15,18 +16,24 @@ pub(in crate::apply) const ENTITY_FIELDS: [(&str, &str); 3] =
 pub(in crate::apply) const DEFAULT_ENTITY: &str = "<default>";
 
 pub(in crate::apply) struct Quota {
-    pub(in crate::apply) line: usize,
+    pub(in crate::apply) line: Line,
     pub(in crate::apply) entity: Entity,
     pub(in crate::apply) limits: BTreeMap<String, f64>,
 }
 
 impl Quota {
-    pub(super) fn parse(node: &Node) -> Result<Self> {
+    pub(super) fn parse(node: &Node, warnings: &mut Vec<String>) -> Result<Self> {
         let mut known = ENTITY_FIELDS.map(|(field, _)| field).to_vec();
         known.extend(QuotaKey::ALL.map(QuotaKey::name));
         let fields = node.fields("a quota", &known)?;
         let mut entity = Entity::new();
         for (field, kind) in ENTITY_FIELDS {
+            if fields.is_null(field) {
+                warnings.push(node.line.before(format_args!(
+                    "{field} has no value, so the quota applies whatever the {field} is; give it a \
+                     name or {DEFAULT_ENTITY}, or remove it"
+                )));
+            }
             if let Some(name) = fields.text(field)? {
                 let name = name.strip_prefix("User:").filter(|_| kind == USER).unwrap_or(&name);
                 entity.insert(kind.to_owned(), (name != DEFAULT_ENTITY).then(|| name.to_owned()));
@@ -45,11 +52,15 @@ impl Quota {
         Ok(Self { line: node.line, entity, limits })
     }
 
-    /// The clients, such as `user ann`.
     pub(in crate::apply) fn name(&self) -> String {
-        let parts = self.entity.iter().rev();
-        let parts = parts
-            .map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or(DEFAULT_ENTITY)));
-        parts.collect::<Vec<_>>().join(", ")
+        entity_name(&self.entity)
     }
+}
+
+/// The clients, such as `user ann`.
+pub(in crate::apply) fn entity_name(entity: &Entity) -> String {
+    let parts = entity.iter().rev();
+    let parts =
+        parts.map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or(DEFAULT_ENTITY)));
+    parts.collect::<Vec<_>>().join(", ")
 }

@@ -6,14 +6,17 @@ use std::path::PathBuf;
 use gofka_schema::Format;
 
 use super::ClusterFile;
+use crate::apply::Line;
 use crate::apply::document::Node;
 use crate::registry::sample::check_not_sample;
 use crate::registry::{Definition, schema_file};
 use crate::{Result, fail};
 
 pub(in crate::apply) struct Schema {
-    pub(in crate::apply) line: usize,
+    pub(in crate::apply) line: Line,
     pub(in crate::apply) subject: String,
+    /// The number by which the file's references name this entry.
+    pub(in crate::apply) version: Option<i32>,
     /// `SUBJECT` or `SUBJECT@VERSION` for each name that the schema imports.
     pub(in crate::apply) references: BTreeMap<String, String>,
     pub(in crate::apply) compatibility: Option<String>,
@@ -30,7 +33,16 @@ enum Source {
 
 impl Schema {
     pub(super) fn parse(node: &Node) -> Result<Self> {
-        let known = ["subject", "file", "text", "format", "references", "compatibility", "force"];
+        let known = [
+            "subject",
+            "version",
+            "file",
+            "text",
+            "format",
+            "references",
+            "compatibility",
+            "force",
+        ];
         let fields = node.fields("a schema", &known)?;
         let source = match (fields.text("file")?, fields.text("text")?) {
             (Some(path), None) => Source::File(path.into()),
@@ -52,6 +64,7 @@ impl Schema {
             is_forced,
             line: node.line,
             subject: fields.required("subject")?,
+            version: fields.count("version")?,
             references,
             compatibility: fields.parsed("compatibility", level)?,
             source,

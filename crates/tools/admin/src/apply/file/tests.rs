@@ -94,6 +94,58 @@ fn an_error_names_its_line_and_shows_no_password() {
 }
 
 #[test]
+fn numbers_of_helm_and_a_bracket_at_the_start_of_a_line_are_read() {
+    let config = "{retention.ms: 6.048e+08, retention.bytes: '9.223372036854776e+18'}";
+    let file = parse(&format!("topics: [{{name: 1e3, config: {config}}}]")).unwrap();
+    let values = file.topics[0].settings.values.values().map(|setting| &setting.value);
+    assert_eq!(values.collect::<Vec<_>>(), ["9223372036854775807", "604800000"]);
+    assert_eq!(file.topics[0].name, "1e3");
+
+    let text = "topics: [\n  \"a\",\n  'b'\n]\nusers:\n  - name: ann\n    read: true\n    \
+                topics: [\n      \"a\"\n]\n";
+    let file = parse(text).unwrap();
+    assert_eq!(file.topics[1].name, "b");
+    assert_eq!(file.users[0].permissions.topics, ["a"]);
+}
+
+#[test]
+fn entries_that_mean_something_else_get_a_warning() {
+    for (text, expected) in [
+        ("acls: [{principal: a, allow: read, topic: t, host: }]", "every host"),
+        ("acls: [{principal: a, deny: read, topic: '*.pii'}]", "only at the end"),
+        ("acls: [{principal: a, deny: read, topic: 'a,b'}]", "one ACL for each"),
+        ("quotas: [{user: a, client_id: , producer_byte_rate: 1}]", "whatever the client_id"),
+        ("queues: [{group: g, topic: t, backoff: 30}]", "30 milliseconds"),
+    ] {
+        let warnings = parse(text).unwrap().warnings;
+        assert!(matches!(&warnings[..], [only] if only.contains(expected)), "{warnings:?}");
+    }
+
+    let text = "acls: [{principal: a, deny: read, topic: 'pii.*'}, {principal: a, deny: read, \
+                topic: '*'}]\nqueues: [{group: g, topic: t, backoff: 30ms}]";
+    assert!(parse(text).unwrap().warnings.is_empty());
+}
+
+#[test]
+fn the_files_of_a_directory_are_read_as_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name, text| fs::write(directory.path().join(name), text).unwrap();
+    assert!(ClusterFile::read(directory.path()).is_err());
+
+    write("b.toml", "topics = ['jobs']");
+    write("a.YAML", "queues: [{group: g, topic: jobs}]");
+    write(".c.yaml", "invalid");
+    write("order.avsc", "invalid");
+    let file = ClusterFile::read(directory.path()).unwrap();
+    assert_eq!(file.topics.iter().map(|topic| &topic.name).collect::<Vec<_>>(), ["jobs", "dlq.g"]);
+    assert_eq!(file.resolve("order.avsc".as_ref()), directory.path().join("order.avsc"));
+
+    write("c.json", "{\"topics\":\n[\"jobs\"]}");
+    let error = ClusterFile::read(directory.path()).err().unwrap().message;
+    assert!(error.contains("line 2 of c.json: ") && error.contains("line 1 of b.toml"), "{error}");
+}
+
+#[test]
 fn nesting_and_aliases_are_limited() {
     let chain = |copies: usize| {
         let mut lines = vec![format!("x-0: &a0 {}", "a".repeat(1_000))];

@@ -1,4 +1,4 @@
-//! The entries of `topics` and `queues`, and their settings.
+//! The entries of `topics`, `queues` and `groups`, and their settings.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -7,8 +7,8 @@ use gofka_core::config::{group_key, topic_key, units};
 use gofka_core::topic_name;
 
 use crate::Result;
-use crate::apply::at_line;
-use crate::apply::document::{Node, Value};
+use crate::apply::document::{Node, Value, without_exponent};
+use crate::apply::{Line, at_line};
 use crate::queue::redrive::DEAD_LETTERS;
 use crate::queue::settings::{
     BACKOFF, BACKOFF_MS, COPY, DELIVERY_LIMIT, RESET, TAKES_DEAD_LETTERS,
@@ -16,7 +16,7 @@ use crate::queue::settings::{
 
 #[derive(Default)]
 pub struct Topic {
-    pub line: usize,
+    pub line: Line,
     pub name: String,
     pub partitions: Option<i32>,
     pub replication_factor: Option<i16>,
@@ -44,15 +44,17 @@ pub struct Settings {
 }
 
 pub struct Setting {
-    pub line: usize,
+    pub line: Line,
     /// Without a unit.
     pub value: String,
     /// Whether a queue implies it, so that a value in the cluster takes precedence.
     pub is_implied: bool,
 }
 
+/// An entry of `queues` or of `groups`.
 pub(in crate::apply) struct Queue {
-    pub(in crate::apply) line: usize,
+    pub(in crate::apply) kind: &'static str,
+    pub(in crate::apply) line: Line,
     pub(in crate::apply) group: String,
     pub(in crate::apply) settings: Settings,
     pub(in crate::apply) topic: Option<String>,
@@ -93,7 +95,7 @@ impl Topic {
         })
     }
 
-    fn named(name: String, line: usize) -> Result<Self> {
+    fn named(name: String, line: Line) -> Result<Self> {
         if !topic_name::is_valid(&name) {
             let why = "the topic name is invalid; use up to 249 letters, digits, '.', '_' and '-'";
             return Err(at_line(line, why));
@@ -109,7 +111,7 @@ impl Records {
 }
 
 impl Settings {
-    fn parse(config: Option<&Node>) -> Result<Self> {
+    pub(super) fn parse(config: Option<&Node>) -> Result<Self> {
         let mut settings = Self { is_complete: config.is_some(), ..Self::default() };
         if let Some(config) = config {
             for (name, node) in config.members("config")? {
@@ -131,7 +133,7 @@ impl Settings {
                 let items = items.iter().map(|item| item.text("an item of a setting"));
                 items.collect::<Result<Vec<_>>>()?.join(",")
             }
-            _ => node.text("a setting")?,
+            _ => without_exponent(node.text("a setting")?),
         };
         let value = units::plain_value(name, &text).map_err(|why| node.error(why))?;
         // Another kind of broker may have more settings, so the cluster decides on unknown names.
@@ -143,13 +145,13 @@ impl Settings {
         let setting = Setting { line: node.line, value: value.clone(), is_implied: false };
         match self.values.insert(name.to_owned(), setting) {
             Some(other) if other.value != value => {
-                Err(node.error(format!("line {} gives this setting another value", other.line)))
+                Err(node.error(format!("{} gives this setting another value", other.line)))
             }
             _ => Ok(()),
         }
     }
 
-    fn set_default(&mut self, name: &str, value: &str, line: usize) {
+    fn set_default(&mut self, name: &str, value: &str, line: Line) {
         self.values.entry(name.to_owned()).or_insert(Setting {
             line,
             value: value.to_owned(),
@@ -159,7 +161,20 @@ impl Settings {
 }
 
 impl Queue {
-    pub(super) fn parse(node: &Node) -> Result<Self> {
+    pub(super) fn parse_group(node: &Node) -> Result<Self> {
+        let fields = node.fields("a group", &["name", "config"])?;
+        let config = fields.get("config").ok_or_else(|| node.error("a group requires config"))?;
+
+        Ok(Self {
+            kind: "group",
+            line: node.line,
+            group: fields.required("name")?,
+            settings: Settings::parse(Some(config))?,
+            topic: None,
+        })
+    }
+
+    pub(super) fn parse(node: &Node, warnings: &mut Vec<String>) -> Result<Self> {
         let known = ["group", "topic", "backoff", "deliveries", "dead_letter_topic", "config"];
         let fields = node.fields("a queue", &known)?;
         let group = fields.required("group")?;
@@ -177,13 +192,20 @@ impl Queue {
                 settings.add(name, value)?;
             }
         }
+        if let Some(backoff) = fields.get("backoff")
+            && let Ok(millis @ 1..1_000) = backoff.text("backoff")?.parse::<u32>()
+        {
+            warnings.push(backoff.line.before(format_args!(
+                "backoff is {millis} milliseconds; write {millis}s for seconds, or {millis}ms"
+            )));
+        }
         if topic.is_some() {
             settings.set_default(RESET, "earliest", node.line);
             settings.set_default(BACKOFF, BACKOFF_MS, node.line);
             settings.set_default(COPY, "true", node.line);
             settings.set_default(DEAD_LETTERS, &format!("dlq.{group}"), node.line);
         }
-        Ok(Self { line: node.line, group, settings, topic })
+        Ok(Self { kind: "queue", line: node.line, group, settings, topic })
     }
 
     /// Adds the topics that `gofka queue create` would create, unless the file lists them.
@@ -204,7 +226,7 @@ impl Queue {
     }
 }
 
-fn find_or_add<'a>(topics: &'a mut Vec<Topic>, name: &str, line: usize) -> Result<&'a mut Topic> {
+fn find_or_add<'a>(topics: &'a mut Vec<Topic>, name: &str, line: Line) -> Result<&'a mut Topic> {
     let index = topics.iter().position(|topic| topic.name == name).unwrap_or(topics.len());
     if index == topics.len() {
         topics.push(Topic::named(name.to_owned(), line)?);

@@ -9,14 +9,14 @@ use gofka_core::user_messages::plain;
 
 use super::{ClusterFile, read_up_to};
 use crate::Result;
-use crate::apply::at_line;
 use crate::apply::document::{Node, Value};
+use crate::apply::{Line, at_line};
 use crate::users::permissions::Permissions;
 use crate::users::{PASSWORD_BYTES_MAX, check_password, check_spelling};
 
 /// Has no `Debug`, because it may contain a password.
 pub struct User {
-    pub line: usize,
+    pub line: Line,
     pub name: String,
     pub password: Option<Password>,
     pub permissions: Permissions,
@@ -80,7 +80,7 @@ impl User {
     /// A user with all permissions that is in no file.
     pub fn administrator(name: &str) -> Self {
         let permissions = Permissions { admin: true, ..Permissions::default() };
-        Self { line: 0, name: name.to_owned(), password: None, permissions }
+        Self { line: Line::default(), name: name.to_owned(), password: None, permissions }
     }
 
     pub fn is_administrator(&self) -> bool {

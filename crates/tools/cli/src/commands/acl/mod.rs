@@ -1,26 +1,27 @@
 //! `gofka acl`: creates, lists and deletes ACLs, and explains a user's permissions.
 
+mod enforce;
 mod explain;
 
 use std::net::{IpAddr, Ipv4Addr};
 
 use clap::{Args, Subcommand};
-use gofka_admin::Result;
 use gofka_admin::acls::{self, check_operations, host, operation, principal};
+use gofka_admin::{Result, acl_effect, security};
 use gofka_auth::authorizer::{
     AclFilter, CLUSTER_NAME, Operation, PatternFilter, Permission, ResourceType, WILDCARD,
 };
 use gofka_client::blocking::Client;
 
-use crate::{Stop, Subcommands, confirm, output};
+use crate::{Stop, Subcommands, confirm, output, say};
 use explain::Query;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Action {
     /// Create ACLs that allow or deny operations
     ///
-    /// An operation is denied unless an ACL allows it. A deny ACL takes precedence over all allow
-    /// ACLs.
+    /// A user with a password may do only what an ACL allows. For other clients, see gofka acl
+    /// enforce. A deny ACL applies to all clients, and takes precedence over all allow ACLs.
     ///
     /// Example: gofka acl add ann --allow read,describe --topic 'orders.*'
     Add {
@@ -57,7 +58,25 @@ pub(crate) enum Action {
         #[arg(short, long)]
         yes: bool,
     },
+    /// Require an allow ACL of clients with a certificate and of unauthenticated clients too
+    ///
+    /// Without this command or authorizer.class.name, such clients may read, write and delete every
+    /// topic that no deny ACL names. Create their ACLs first. The principal of an unauthenticated
+    /// client is ANONYMOUS. The command applies to all nodes, and to existing connections.
+    ///
+    /// Example: gofka acl enforce --yes
+    Enforce {
+        /// Stop requiring allow ACLs of these clients
+        #[arg(long)]
+        off: bool,
+        /// Do not ask for confirmation; required when there is no terminal
+        #[arg(short, long)]
+        yes: bool,
+    },
     /// Show whether a user is allowed to perform an operation, and why
+    ///
+    /// A Gofka node decides as for a real request, for each of its listeners. If the listeners
+    /// differ, the command prints a row for each result.
     ///
     /// Example: gofka acl explain ann read --group billing
     Explain {
@@ -151,6 +170,7 @@ impl Subcommands<Action> {
                 confirm::deletion(yes, || Ok(format!("{table}Delete these ACLs permanently?")))?;
                 self.output.print(&acls::table(&acls::delete(&mut client, &filter)?))
             }
+            Action::Enforce { off, yes } => enforce::run(&mut client, !off, yes),
             Action::Explain { user, operation, name, mut resource, host } => {
                 resource.topic = name.or(resource.topic);
                 let (resource_type, name) = resource.needed()?;
@@ -192,7 +212,15 @@ fn add(
         acl.permission = permission;
         host.clone_into(&mut acl.host);
     }
-    acls::create(client, &acls)
+    acls::create(client, &acls)?;
+
+    let access = security::visible_status(client.any()).and_then(|status| status.access);
+    let no_effect = access.map(|access| acl_effect::warnings(client, &access, &acls, &[]));
+    let no_effect = no_effect.unwrap_or_default();
+    for warning in acls.first().and_then(acls::misleading_name).into_iter().chain(no_effect) {
+        say(&format!("gofka: warning: {warning}"));
+    }
+    Ok(())
 }
 
 impl Resource {

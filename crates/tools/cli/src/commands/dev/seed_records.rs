@@ -58,7 +58,7 @@ pub(super) fn write(seed: &ClusterFile, cluster: &Cluster) -> Result<()> {
 }
 
 fn about(topic: &Topic, error: Error) -> Error {
-    error.after(format_args!("line {}: topic {}: ", topic.line, topic.name))
+    error.after(format_args!("{}: topic {}: ", topic.line, topic.name))
 }
 
 fn parse(topic: &Topic, json: &[u8]) -> Result<(Record<'static>, bool)> {

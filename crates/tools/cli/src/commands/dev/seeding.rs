@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use gofka_admin::apply::file::{ClusterFile, Password, User};
-use gofka_admin::apply::{Allowed, Cluster, Plan};
+use gofka_admin::apply::{Allowed, Cluster, Options, Plan};
 use gofka_admin::registry::{owner, with_stack};
 use gofka_admin::users::ca_pem;
 use gofka_admin::users::client_files::{CA_FILE, ClientFiles};
@@ -30,6 +30,9 @@ pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
     if args.settings.iter().all(|(name, _)| name != "remote.storage.url") {
         keep_records_local(&mut seed);
     }
+    if seed.drop_cluster_access() {
+        say("gofka: a seed's enforce_acls and anonymous_access are not applied; see --tls");
+    }
     if args.tls && seed.has_acls() {
         // An export has only the user's name here, and its permissions among the ACLs.
         seed.users.retain(|user| user.name != DEV_USER || user.password.is_some());
@@ -39,7 +42,7 @@ pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
     let needs_user = args.tls || (seed.has_acls() && seed.users.is_empty());
     match seed.users.iter().find(|user| user.name == DEV_USER) {
         Some(user) if args.tls && !user.is_administrator() => {
-            return fail!("{path}: line {}: with --tls, user dev requires admin = true", user.line);
+            return fail!("{path}: {}: with --tls, user dev requires admin = true", user.line);
         }
         None if needs_user => seed.users.push(User::administrator(DEV_USER)),
         _ => {}
@@ -47,7 +50,7 @@ pub(super) fn read(args: &DevArgs) -> Result<ClusterFile> {
     for mut user in std::mem::take(&mut seed.users) {
         if user.password.take_if(|source| !source.is_present(&seed)).is_some() {
             say(&format!(
-                "gofka: {path}: line {}: user {} gets a random password, because its file or \
+                "gofka: {path}: {}: user {} gets a random password, because its file or \
                  variable does not exist",
                 user.line, user.name
             ));
@@ -177,9 +180,10 @@ fn create(
 
 fn apply(seed: &ClusterFile, cluster: &mut Cluster) -> Result<()> {
     let allowed = Allowed { data_loss: true, permission_loss: true };
-    let remaining = Plan::new(cluster, seed, allowed)?.apply(cluster)?;
+    let options = Options { allowed, ..Options::default() };
+    let remaining = Plan::new(cluster, seed, options)?.apply(cluster)?;
     if let Some(first) = remaining.first() {
-        return fail!("line {}: a client has created {} first", first.line, first.name);
+        return fail!("{}: a client has created {} first", first.line, first.name);
     }
     Ok(())
 }

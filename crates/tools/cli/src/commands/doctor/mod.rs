@@ -4,6 +4,7 @@
 //! requests a Gofka node's local state (clock, open files) with `tagged_fields::NODE_FACTS`.
 //! `--slow` is in `slow.rs`, and the checks of the object store are in `storage.rs`.
 
+mod access;
 mod balance;
 mod findings;
 mod half_dead;
@@ -21,7 +22,7 @@ use gofka_admin::{Result, clock, cluster_status, fail, node_facts, security};
 use gofka_client::blocking::{Client, wait};
 use gofka_client::explanations::explained;
 use gofka_client::{Connection, dial, name_of};
-use gofka_core::security::{EXPOSED_CA_KEY, PlainAccess, SecurityRequest, SecurityStatus};
+use gofka_core::security::{PlainAccess, SecurityStatus};
 use gofka_core::tagged_fields::NodeFacts;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -85,10 +86,7 @@ impl DoctorArgs {
                 findings.wrong(format!("node {id}: answers"), why);
             }
         }
-        let status = security::try_request(client.any(), &SecurityRequest::Describe).ok().flatten();
-        if status.is_some_and(|it| it.has_exposed_key()) {
-            findings.warn("CA key", EXPOSED_CA_KEY);
-        }
+        access::check_cluster(&mut client, &self.cluster, &mut findings);
         if let Err(why) = check_replicas(&mut client, &mut findings) {
             findings.wrong("partitions", why);
         }
@@ -169,8 +167,10 @@ fn check_node(
     check_disks(id, &response, findings);
     if let Some(facts) = facts {
         check_facts(id, &facts, (before_ms, after_ms), findings);
-        check_access(id, connection, findings);
+        access::check_node(id, connection, findings);
         storage::check_node(id, connection, stores, findings)?;
+    } else if response.error_code != 0 {
+        access::check_node(id, connection, findings);
     }
     Ok(())
 }
@@ -178,28 +178,7 @@ fn check_node(
 /// Whether `gofka listener close` blocks this client from the nodes on other machines.
 fn is_shut_out(connection: &mut Connection) -> bool {
     let is_closed = |status: SecurityStatus| status.plain != PlainAccess::Open;
-    connection.mechanism().is_none()
-        && security::try_request(connection, &SecurityRequest::Describe)
-            .ok()
-            .flatten()
-            .is_some_and(is_closed)
-}
-
-/// Warns if a Gofka node serves unauthenticated clients on other machines.
-fn check_access(id: i32, connection: &mut Connection, findings: &mut Findings) {
-    let Ok(Some(status)) = security::try_request(connection, &SecurityRequest::Describe) else {
-        return;
-    };
-    if status.exposed.is_empty() {
-        return;
-    }
-    let helps = if status.is_unguarded { "gofka user add" } else { "gofka listener close" };
-    let detail = format!(
-        "anyone who can reach {} can connect without a password or certificate; run {helps} to \
-         require authentication",
-        status.exposed.join(" and ")
-    );
-    findings.warn(format!("node {id}: access"), detail);
+    connection.mechanism().is_none() && security::visible_status(connection).is_some_and(is_closed)
 }
 
 fn cluster_id(connection: &mut Connection) -> Result<Option<StrBytes>> {

@@ -1,0 +1,90 @@
+//! Finds what is valid, but harmful or without effect in this cluster.
+
+use std::collections::HashMap;
+
+use gofka_client::blocking::Client;
+
+use super::difference::Entry;
+use super::file::{ClusterFile, Topic};
+use super::settings::{self, Resource};
+use crate::queue::redrive::DEAD_LETTERS;
+use crate::queue::settings::TAKES_DEAD_LETTERS;
+use crate::{Result, acl_effect, security};
+
+const POLICY: &str = "cleanup.policy";
+
+/// `grown` are the topics that get more partitions.
+pub(super) fn about_topics(
+    client: &mut Client,
+    file: &ClusterFile,
+    grown: &[(&Topic, i32)],
+) -> Result<Vec<String>> {
+    let mut warnings = Vec::new();
+
+    let grown: Vec<_> = grown.iter().map(|(topic, _)| *topic).collect();
+    for (topic, policy) in grown.iter().zip(future_values(client, &grown, POLICY)?) {
+        if policy.contains("compact") {
+            warnings.push(topic.line.before(format_args!(
+                "topic {} is compacted, and more partitions move its keys. The old value of a \
+                 moved key then stays in its former partition",
+                topic.name
+            )));
+        }
+    }
+
+    let by_name: HashMap<_, _> = file.topics.iter().map(|topic| (&topic.name, topic)).collect();
+    let names = file.queues.iter().filter_map(|queue| queue.settings.values.get(DEAD_LETTERS));
+    let targets: Vec<_> = names.filter_map(|name| by_name.get(&name.value).copied()).collect();
+    for (name, harmful, consequence) in [
+        (POLICY, "compact", "it keeps only the last dead letter of each key, and none without one"),
+        (TAKES_DEAD_LETTERS, "false", "it gets no dead letters"),
+    ] {
+        for (topic, value) in targets.iter().zip(future_values(client, &targets, name)?) {
+            if value.contains(harmful) {
+                warnings.push(topic.line.before(format_args!(
+                    "the dead-letter topic {} has {name}={value}, so {consequence}",
+                    topic.name
+                )));
+            }
+        }
+    }
+    Ok(warnings)
+}
+
+/// The value of the setting `name` for each topic once the file is applied; empty if unknown.
+fn future_values(client: &mut Client, topics: &[&Topic], name: &str) -> Result<Vec<String>> {
+    let entries: Vec<_> =
+        topics.iter().map(|it| Entry { kind: "topic", name: &it.name, line: it.line }).collect();
+
+    let mut values = Vec::new();
+    settings::describe(client, Resource::Topic, &entries, &mut |index, current| {
+        // The topic may not exist yet.
+        let current = current.unwrap_or_default();
+        let wanted = &topics[index].settings;
+        let is_set = settings::find(current, name).is_some_and(settings::is_override);
+        let stays = is_set && !wanted.is_complete;
+
+        values.push(match wanted.values.get(name) {
+            Some(setting) if !(setting.is_implied && stays) => {
+                settings::normal(name, &setting.value)
+            }
+            None if is_set && !stays => String::new(),
+            _ => settings::value_of(current, name),
+        });
+        Ok(())
+    })?;
+    Ok(values)
+}
+
+pub(super) fn about_acls(client: &mut Client, file: &ClusterFile) -> Vec<String> {
+    let gets_enforced = file.cluster.as_ref().is_some_and(|it| it.enforces_acls == Some(true));
+    if !file.has_acls() || gets_enforced {
+        return Vec::new();
+    }
+
+    let status = security::visible_status(client.any());
+    let Some(access) = status.and_then(|status| status.access) else { return Vec::new() };
+    let users: Vec<_> = file.users.iter().map(|user| user.name.as_str()).collect();
+    let acls: Vec<_> = file.acls.iter().flat_map(|entry| entry.acls.clone()).collect();
+    acl_effect::warnings(client, &access, &acls, &users)
+}
