@@ -7,6 +7,7 @@ mod chart;
 mod dependency;
 mod dns;
 mod kubernetes;
+mod manifest;
 mod platform;
 mod pod;
 mod rollout;
@@ -38,7 +39,7 @@ fn in_kubernetes(more: &[Tool], test: impl FnOnce(&mut Kubernetes)) {
     if namespace::is_private() {
         return test(&mut Kubernetes::new());
     }
-    let tools = [&[Tool::Helm, Tool::Linters, Tool::Kcat, Tool::Image], more].concat();
+    let tools = [&[Tool::Helm, Tool::Linters, Tool::Kcat], more].concat();
     namespace::test_again(&tools, DEPLOYMENT_LIMIT);
 }
 
