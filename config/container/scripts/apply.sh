@@ -1,9 +1,6 @@
 #!/bin/bash
 # Applies the file $1 through the node with process ID $2, whose arguments follow. Records the
 # result for health.sh.
-#
-# A failure does not stop the node, or a mistake in the file would stop a whole cluster at its next
-# restart. It is tried again, because a topic may need brokers that have not started yet.
 set -euo pipefail
 # shellcheck source=common.sh
 . /usr/libexec/gofka/common.sh
@@ -35,24 +32,8 @@ if is_only_controller "$@"; then
     exit
 fi
 
-delay=1 reported=''
-while [ -d "/proc/$node" ]; do
-    if ! address=$(owner_address "$node"); then
-        sleep 0.2
-        continue
-    fi
-    if output=$(gofka apply "$file" --yes "--bootstrap-server=$address" 2>&1); then
-        printf '%s\n' "$output" "gofka: applied $file" >&2
-        echo finished > "$state"
-        exit
-    fi
-    # Docker keeps only the beginning of a check's output, and the error follows the plan.
-    tail --lines 20 <<< "$output" > "$state"
-    if [ "$output" != "$reported" ]; then
-        echo "gofka: ERROR: cannot apply $file. The container is not healthy until a later" \
-            "attempt succeeds:"$'\n'"$output" >&2
-        reported=$output
-    fi
-    sleep $delay
-    delay=$((delay < 16 ? delay * 2 : delay))
+until address=$(owner_address "$node"); do
+    [ -d "/proc/$node" ] || exit
+    sleep 0.2
 done
+exec gofka apply-agent mounted "$file" "--broker=$address" "--state=$state"

@@ -11,7 +11,7 @@ image:
   # Required: registry.example.com/gofka, or gofka for an image that the machines already have.
   # Build it from config/container/Containerfile.
   repository: ""
-  # The default is the chart's appVersion. The image must have bash, coreutils, grep, sed and nc.
+  # The default is the chart's appVersion. The image must have bash, coreutils, grep and sed.
   tag: ""
   pullPolicy: IfNotPresent
   # The names of Secrets for the registry.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Starts the node with this script's arguments. Node 0 also runs the loops of users.sh and apply.sh.
+# Starts the node with this script's arguments. Node 0 also applies the users and apply.file.
 
 readonly DATA=/var/lib/gofka/data
 # /tmp lives as long as the pod, so these files survive a restart of the container.
@@ -70,8 +70,11 @@ if ((NODE > 0)) && [[ -e $DATA/meta.properties && ! -e $HAS_SERVED ]]; then may_
   until is_listening; do sleep 0.5; done
   : > "$HAS_SERVED"
   if ((NODE == 0)); then
-    if [[ -v APPLY_POD ]]; then keep_applied & fi
-    keep_users
+    update_users
+    if [[ -v APPLY_POD ]]; then
+      gofka apply-agent chart "--pod=$APPLY_POD" "--address=${APPLY_ADDRESS:?}" &
+    fi
+    while sleep 1; do update_users; done
   fi
 } &
 exec gofka "${flags[@]}" "$@"

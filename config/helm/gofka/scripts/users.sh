@@ -8,8 +8,6 @@ readonly WANTED=/etc/gofka/chart/users
 readonly PASSWORDS=/etc/gofka/passwords
 # Has a file for each user that the chart manages, with a keyed digest of the password.
 readonly APPLIED=/var/lib/gofka/chart-users
-# apply.sh waits for this file.
-readonly HAS_TRIED_USERS=/tmp/has-tried-users
 
 # The command uses the owner's Unix socket beside this address, and not TCP.
 owner() { gofka "$@" -b 127.0.0.1:9092 --output tsv; }
@@ -93,17 +91,15 @@ apply_users() {
   return "$failed"
 }
 
-# Applies the files at the start and after each change, and tries again every 10 s after a failure.
-keep_users() {
-  local seen tried='' retry_at=''
+users_tried='' users_retry_at=''
+
+# Applies the files if they have changed, or if the last attempt failed at least 10 s ago.
+update_users() {
+  local seen
   shopt -s nullglob
-  while true; do
-    seen=$(sha256sum "$WANTED" "$PASSWORDS"/*)
-    if [[ $seen != "$tried" || (-n $retry_at && $SECONDS -ge $retry_at) ]]; then
-      tried=$seen retry_at=''
-      if apply_users; then say "the users match the values"; else retry_at=$((SECONDS + 10)); fi
-      : > "$HAS_TRIED_USERS"
-    fi
-    sleep 1
-  done
+  seen=$(sha256sum "$WANTED" "$PASSWORDS"/*)
+  if [[ $seen != "$users_tried" || (-n $users_retry_at && $SECONDS -ge $users_retry_at) ]]; then
+    users_tried=$seen users_retry_at=''
+    if apply_users; then say "the users match the values"; else users_retry_at=$((SECONDS + 10)); fi
+  fi
 }

@@ -1,4 +1,4 @@
-{{/* The text of apply.file, without final newlines, which bash would drop. */}}
+{{/* The text of apply.file, without final newlines. It is empty if there is no file. */}}
 {{- define "gofka.applyFile" -}}
 {{- regexReplaceAll "[\r\n]+$" ((.Values.apply).file | default "") "" -}}
 {{- end }}
@@ -10,10 +10,10 @@
 {{- list $values $lists (.Values.image.tag | default .Chart.AppVersion) | toJson | sha256sum -}}
 {{- end }}
 
-{{/* The request, as scripts/apply.sh reads it. */}}
+{{/* The request, as gofka apply-agent reads it. */}}
 {{- define "gofka.applyRequest" -}}
-{{ include "gofka.applyPod" . }} {{ int .Values.replicas }}
-{{- if .Values.apply.allowDataLoss }} --allow-data-loss{{ end }}
-{{- if .Values.apply.removePermissions }} --remove-permissions{{ end }}
-{{ include "gofka.applyFile" . }}
+{{- dict "pod" (include "gofka.applyPod" .) "nodes" (int .Values.replicas)
+  "allowDataLoss" (not (empty .Values.apply.allowDataLoss))
+  "removePermissions" (not (empty .Values.apply.removePermissions))
+  "file" (include "gofka.applyFile" .) | toJson -}}
 {{- end }}

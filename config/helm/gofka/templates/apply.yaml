@@ -1,6 +1,6 @@
 {{- if include "gofka.applyFile" . }}
 {{- $pod := print (include "gofka.name" .) "-0" }}
-# Node 0 applies the file. This Job only waits for the result, so that Helm reports a failure.
+# This Job asks node 0 to apply the file, and waits for the result, so that Helm reports a failure.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -23,18 +23,13 @@ spec:
       containers:
         - name: apply
           {{- include "gofka.container" . | nindent 10 }}
-            - name: FIRST_NODE
-              value: {{ printf "%s.%s" $pod (include "gofka.domain" .) | quote }}
-            - name: DIGEST
-              value: {{ include "gofka.applyRequest" . | sha256sum | quote }}
-            - name: LOGS_COMMAND
-              value: {{ printf "kubectl --namespace %s logs %s" .Release.Namespace $pod | quote }}
           command:
-            - bash
-            - -c
-            - |
-              {{- include "gofka.script" (list . "connect" "await-apply") | nindent 14 }}
-            - await-apply.sh
+            - gofka
+            - apply-agent
+            - hook
+            - {{ printf "--agent=%s.%s:8082" $pod (include "gofka.domain" .) | quote }}
+            - --digest={{ include "gofka.applyRequest" . | sha256sum }}
+            - {{ printf "--logs=kubectl --namespace %s logs %s" .Release.Namespace $pod | quote }}
           resources:
             requests: {cpu: 10m, memory: 32Mi}
             limits: {memory: 64Mi}

@@ -92,7 +92,7 @@ spec:
             - bash
             - -c
             - |
-              {{- include "gofka.script" (list . "connect" "users" "apply" "start") | nindent 14 }}
+              {{- include "gofka.script" (list . "connect" "users" "start") | nindent 14 }}
             - start.sh
           args:
             - --node.id=$(NODE)

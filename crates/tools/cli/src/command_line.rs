@@ -21,7 +21,7 @@ use crate::commands::{
     storage, telemetry, token, topic, transaction, user, voter,
 };
 use crate::stop::INTERRUPTED;
-use crate::{Stop, Subcommands, guesses, progress};
+use crate::{Stop, Subcommands, apply_agent, guesses, progress};
 
 /// A Kafka-compatible message broker, with commands that work with Gofka and Apache Kafka
 ///
@@ -165,7 +165,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 
 /// Whether `name` is a command; everything else is for the broker.
 pub fn is_command(name: &str) -> bool {
-    name == "help" || Cli::command().find_subcommand(name).is_some()
+    ["help", apply_agent::NAME].contains(&name) || Cli::command().find_subcommand(name).is_some()
 }
 
 /// The error for a first argument that is neither a command nor a settings file.
@@ -210,6 +210,10 @@ pub fn run(
     export: Prepare,
     find: restore::Find,
 ) -> ExitCode {
+    if arguments.get(1).is_some_and(|name| name == apply_agent::NAME) {
+        return apply_agent::run(&arguments[1..]);
+    }
+
     let line = match Cli::try_parse_from(arguments) {
         Ok(line) => line,
         Err(error) => return refuse(&error),

@@ -3,6 +3,7 @@
 //! They use only the Kafka protocol, so most of them also work with Apache Kafka. Results go to
 //! stdout, and everything else to stderr.
 
+mod apply_agent;
 mod cluster_flags;
 mod command_line;
 mod commands;

@@ -24,8 +24,9 @@ fn the_file_of_the_guide_gives_a_closed_cluster_its_topic_schema_and_user() {
         assert!((0..3).all(|node| copies[node].as_u64() >= Some(3)), "{copies}");
         assert!(kubernetes.gofka("apply --export").contains("orders-value"));
 
+        let runs = kubernetes.pod(0).log().matches(APPLIED).count();
         kubernetes.set("Secret", "shop", "password", "the second one");
-        kubernetes.wait_for_log(0, APPLIED, 2);
+        kubernetes.wait_for_log(0, APPLIED, runs + 1);
         client.is_rejected();
         Client::user(kubernetes, "gofka:9094", ("shop", "the second one")).reads(3, &["declared"]);
         let log = kubernetes.pod(0).log();
@@ -54,6 +55,11 @@ fn an_upgrade_applies_a_changed_file_without_a_restart_and_fails_for_a_bad_one()
         assert!(!cluster.contains("never") && !cluster.contains("123456"), "{cluster}");
 
         values["apply"]["allowDataLoss"] = json!(true);
+        kubernetes.upgrade(&values).unwrap_or_else(|log| panic!("{log}"));
+        assert!(kubernetes.gofka("apply --export").contains("123456"));
+
+        // The hook must not repeat its last result.
+        kubernetes.gofka("topic delete orders --yes");
         kubernetes.upgrade(&values).unwrap_or_else(|log| panic!("{log}"));
         assert!(kubernetes.gofka("apply --export").contains("123456"));
         assert_eq!(kubernetes.dns.address(0), address, "the pod was replaced");
