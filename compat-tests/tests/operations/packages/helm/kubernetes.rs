@@ -115,7 +115,11 @@ impl Kubernetes {
         }
         for service in release.all("Service") {
             let spec = &service["spec"];
-            if spec["type"].is_null() && spec["clusterIP"] != "None" {
+            if spec["clusterIP"] == "None" {
+                continue;
+            }
+
+            if spec["type"].is_null() {
                 let name = text(&service["metadata"]["name"]);
                 self.dns.add_name(&name, CLUSTER_IP);
                 self.dns.add_name(&format!("{name}.default.svc.cluster.local"), CLUSTER_IP);
