@@ -151,7 +151,9 @@ impl Log {
         let Some((segment, place)) = self.find(from)? else { return Ok(LogRead::default()) };
         segment.epochs.get_or_init(|| Arc::clone(&self.epochs));
         // The lookup may have found more damage.
-        let wanted = from.max(segment.base)..self.intact_end(from..up_to)?;
+        let end = self.intact_end(from..up_to)?;
+        // A file that an operator has put here can reach into the next segment.
+        let wanted = from.max(segment.base)..end.min(segment.end_offset());
         segment.read(&place, max_bytes, wanted, at_least_one_batch)
     }
 

@@ -171,8 +171,8 @@ impl<'a> Rewrite<'a> {
         self.log.check_wanted(self.run)?;
         let wanted = self.next..end;
         let damaged = self.damage.first_in(wanted.clone()).unwrap_or(end..end);
-        let is_outdated =
-            self.damage.recopy == Some(Recopy::Outdated) && matches!(self.mode, Mode::Repair);
+        let is_repair = matches!(self.mode, Mode::Repair);
+        let is_outdated = self.damage.recopy == Some(Recopy::Outdated) && is_repair;
         let is_intact = damaged.start > self.next && !is_outdated;
 
         let gives_up = matches!(self.mode, Mode::GiveUp(_));
@@ -185,12 +185,14 @@ impl<'a> Rewrite<'a> {
                 self.next = end;
                 Ok(())
             }
-            Fetched::Missing if is_intact => self.copy_own(damaged.start),
+            // The own batches cannot stand in for records that this log has never had.
+            Fetched::LaterEpoch if is_repair => Err(RepairError::Unavailable { offset: self.next }),
+            Fetched::Missing | Fetched::LaterEpoch if is_intact => self.copy_own(damaged.start),
             Fetched::Missing if gives_up => self.give_up(damaged),
-            Fetched::Missing if matches!(self.mode, Mode::Salvage) => {
+            Fetched::Missing | Fetched::LaterEpoch if matches!(self.mode, Mode::Salvage) => {
                 self.leave_missing(self.run.next_available(&damaged, self.log.has_gaps()))
             }
-            Fetched::Missing | Fetched::NoResponse => {
+            Fetched::Missing | Fetched::LaterEpoch | Fetched::NoResponse => {
                 Err(RepairError::Unavailable { offset: self.next })
             }
         }

@@ -72,6 +72,8 @@ pub(super) enum Fetched {
     },
     /// A source has responded, but none has the first offset.
     Missing,
+    /// The same, but an in-sync source has records there, of a later epoch than this log has.
+    LaterEpoch,
     NoResponse,
 }
 
@@ -129,23 +131,45 @@ impl Log {
 
     /// The first batches of `wanted`, from the first source whose batches fit this log.
     pub(super) fn fetch(&self, wanted: &Range<Offset>, run: &RepairRun<'_>) -> Fetched {
+        let epoch_after = self.epoch_from(wanted.end);
         let mut fetched = Fetched::NoResponse;
 
         for source in 0..run.source_count {
             let Some(records) = (run.fetch)(source, wanted.start) else { continue };
-            let (batches, end) = self.take_fitting(records, wanted);
+            let has_later_epoch = records.is_in_sync
+                && epoch_after != LeaderEpoch::NONE
+                && records.batches.first().is_some_and(|it| it.header.leader_epoch > epoch_after);
+
+            let (batches, end) = self.take_fitting(records, wanted, epoch_after);
             if end > wanted.start {
                 return Fetched::Batches { batches, end };
             }
-            fetched = Fetched::Missing;
+            if has_later_epoch {
+                fetched = Fetched::LaterEpoch;
+            } else if matches!(fetched, Fetched::NoResponse) {
+                fetched = Fetched::Missing;
+            }
         }
 
         fetched
     }
 
-    fn take_fitting(&self, records: SourceRecords, wanted: &Range<Offset>) -> (Vec<Batch>, Offset) {
+    /// The leader epoch of the first batch from `offset` on. If the epochs were rebuilt from the
+    /// batches, they do not show where an epoch began inside a gap.
+    fn epoch_from(&self, offset: Offset) -> LeaderEpoch {
+        let mut later = self.all_segments().into_iter().filter(|one| self.end_of(one) > offset);
+        let next = later.find_map(|segment| segment.locate(offset).ok().flatten());
+
+        self.epoch_of(next.map_or(offset, |next| next.header.base_offset.max(offset)))
+    }
+
+    fn take_fitting(
+        &self,
+        records: SourceRecords,
+        wanted: &Range<Offset>,
+        epoch_after: LeaderEpoch,
+    ) -> (Vec<Batch>, Offset) {
         let has_gaps = self.has_gaps();
-        let epoch_after = self.epoch_of(wanted.end);
         let mut fitting = Vec::new();
         let mut next = wanted.start;
 

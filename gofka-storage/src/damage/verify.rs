@@ -38,6 +38,8 @@ struct Findings {
     gaps: GapCheck,
     /// All batches are valid, but `missing` has those whose offsets are not the stored ones.
     has_other_offsets: bool,
+    /// The file continues with offsets that belong to a later segment, or that were just appended.
+    has_later_batch: bool,
     /// The checksum of the batch at the start of the file, if it is intact.
     first_crc: Option<u32>,
     /// The size of the intact batches.
@@ -189,7 +191,9 @@ impl Log {
 
         // All batches of an imported segment can have epochs that the log does not know.
         let has_wrong_epoch = findings.wrong_epochs == 1;
-        segment.needs_rewrite.store(has_wrong_epoch || is_unlinked, Ordering::Relaxed);
+        let overlaps_next = findings.has_later_batch && !is_active;
+        let needs_rewrite = has_wrong_epoch || is_unlinked || overlaps_next;
+        segment.needs_rewrite.store(needs_rewrite, Ordering::Relaxed);
         if !findings.missing.is_empty() {
             return Ok(());
         }
@@ -294,6 +298,8 @@ impl Log {
         }
 
         if findings.missing.is_empty() {
+            let next = batches.header_at(batches.position())?;
+            findings.has_later_batch = next.is_some_and(|next| next.base_offset >= end);
             findings.missing = findings.gaps.changed_offsets(segment.base);
             findings.has_other_offsets = !findings.missing.is_empty();
         }

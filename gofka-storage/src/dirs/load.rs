@@ -15,7 +15,7 @@ use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
 use crate::summary::LogSummary;
 use gofka_core::config::{Durability, TopicConfig};
-use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
+use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
@@ -93,7 +93,9 @@ impl LogDirs {
         }
         check_unique(&pending)?;
         let mut opened = self.open_all(&pending)?;
+        let mut journaled_ends = HashMap::new();
         for (dir, journal) in unclaimed {
+            journaled_ends.extend(journal.end_offsets());
             keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
         }
         for (_, log) in &opened {
@@ -103,7 +105,7 @@ impl LogDirs {
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();
         }
-        opened.extend(self.replace_missing(|partition| {
+        opened.extend(self.replace_missing(&journaled_ends, |partition| {
             if unwanted.contains(partition) {
                 Claim::Deleted
             } else {
@@ -132,6 +134,7 @@ impl LogDirs {
     /// Creates the logs that had synced records and are expected, but are in no directory.
     fn replace_missing(
         &self,
+        journaled_ends: &HashMap<(TopicId, PartitionIndex), Offset>,
         claim: impl Fn(&TopicPartition) -> Claim,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut created = Vec::new();
@@ -142,13 +145,16 @@ impl LogDirs {
         for dir in &self.dirs {
             let mut missing =
                 dir.written.lock().get(names::RECOVERY_POINTS).cloned().unwrap_or_default();
-            missing.retain(|(partition, end)| *end > Offset::ZERO && self.get(partition).is_none());
+            missing.retain(|(partition, _)| self.get(partition).is_none());
 
-            for (partition, end) in missing {
+            for (partition, recovery_point) in missing {
                 let Claim::Wanted { topic_id, config, .. } = claim(&partition) else { continue };
-                if topic_id == TopicId::NONE {
+                let journaled = journaled_ends.get(&(topic_id, partition.partition));
+                let end = journaled.map_or(recovery_point, |end| recovery_point.max(*end));
+                if topic_id == TopicId::NONE || end == Offset::ZERO {
                     continue;
                 }
+
                 let health = Arc::clone(&dir.health);
                 let path = health.path().join(partition.to_string());
 

@@ -71,6 +71,11 @@ impl FoundJournal {
         self.0.is_empty()
     }
 
+    /// The offset that each log had reached.
+    pub(crate) fn end_offsets(&self) -> impl Iterator<Item = ((TopicId, PartitionIndex), Offset)> {
+        self.0.iter().map(|(log, batches)| (*log, batches.end_offset()))
+    }
+
     pub(crate) fn take(&mut self, topic: TopicId, partition: PartitionIndex) -> JournaledBatches {
         self.0.remove(&(topic, partition)).unwrap_or_default()
     }

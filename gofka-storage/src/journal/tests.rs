@@ -306,3 +306,27 @@ fn a_failed_commit_acknowledges_nothing_and_a_failed_sync_is_final() {
         assert_eq!(values(&reopen(root.path()), 0)[..2], ["synced", "a"]);
     }
 }
+
+#[test]
+fn a_log_that_has_lost_its_files_knows_its_end_from_the_journal() {
+    for loses_directory in [false, true] {
+        let root = memory_dir();
+        let dirs = open_dirs(root.path());
+        let log = create(&dirs, 0);
+        dirs.checkpoint_recovery_points(0).unwrap();
+        for value in ["a", "b", "c"] {
+            add(&dirs, &log, value);
+        }
+        drop((log, dirs));
+
+        fs::remove_file(segment(root.path())).unwrap();
+        if loses_directory {
+            fs::remove_dir_all(root.path().join("t-0")).unwrap();
+        }
+
+        let dirs = open_dirs(root.path());
+        dirs.load(|_, _| wants(TOPIC_ID, &settings()), NOW).unwrap();
+        let log = dirs.get(&TopicPartition::new("t", 0)).unwrap();
+        assert_eq!(log.lost_end(), Some(Offset(4)), "{loses_directory}");
+    }
+}

@@ -4,6 +4,7 @@
 //! other files, and a missing segment is just a shortened one.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use gofka_core::ids::Offset;
@@ -89,6 +90,46 @@ impl FoundFiles<'_> {
             self.find_or_replace(sealed_end)?;
         }
         Ok(())
+    }
+
+    /// Renames the segments that begin inside a known one. Compaction had merged them, and an older
+    /// copy of the directory has brought them back. An operator may fill damaged offsets that way.
+    pub(super) fn set_aside_merged(
+        &mut self,
+        manifest: Option<&Manifest>,
+        before: &RecoveryInput,
+    ) -> Result<(), StorageError> {
+        let known: Vec<Range<Offset>> = match manifest {
+            Some(manifest) if manifest.outline.has_gaps => {
+                let sealed = manifest.sealed.iter().map(|record| record.base..record.end);
+                sealed.filter(|range| manifest.damage.first_in(range.clone()).is_none()).collect()
+            }
+            None if self.has_gaps(before) && self.ends_as_listed(before) => {
+                before.listed.windows(2).map(|pair| pair[0].base..pair[1].base).collect()
+            }
+            _ => return Ok(()),
+        };
+
+        for range in known {
+            let first = self.segments.partition_point(|segment| segment.base <= range.start);
+            let end = self.segments.partition_point(|segment| segment.base < range.end);
+
+            for segment in self.segments.drain(first..end) {
+                let saved = truncated_records::set_aside(&segment, &self.place.dir)?;
+                tracing::error!(partition = %self.place.partition, file = %saved.display(),
+                    "a segment file from before a compaction was put back, and would revive \
+                     deleted records. It was renamed");
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the list is from the last stop, and no program has begun a segment since.
+    fn ends_as_listed(&self, before: &RecoveryInput) -> bool {
+        let last = self.segments.iter().rfind(|segment| segment.base < before.recovery_point);
+        let last_listed = before.listed.last().map(|listed| listed.base);
+
+        before.clean && last.map(|last| last.base) == last_listed
     }
 
     /// The stored checksums of the segments' first batches.

@@ -83,6 +83,7 @@ pub(crate) fn load_files(
 
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
     let manifest = found.read_manifest(&before)?;
+    found.set_aside_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
 
@@ -100,8 +101,9 @@ pub(crate) fn load_files(
             found.apply_indexes(before.start)?;
         }
     }
+    durable_end = durable_end.max(journal.end_offset());
     if let Some(base) = lost_last {
-        durable_end = durable_end.max(base.plus(1)).max(journal.end_offset());
+        durable_end = durable_end.max(base.plus(1));
     }
     found.expect_first_batches(&first_batches);
     found.warn_if_new_segment_differs(&before);

@@ -26,7 +26,10 @@ fn with_tombstone() -> Replica {
 fn compact(replica: &Replica, seconds: i64) -> bool {
     append(&replica.log, &batch("newer", 1));
     replica.log.roll().unwrap();
+    clean(replica, seconds)
+}
 
+fn clean(replica: &Replica, seconds: i64) -> bool {
     let now = TimestampMs(NOW.0 + 1000 * seconds);
     let run = CompactionRun { now, up_to: ALL.end, map_bytes: 1 << 20, pace: &|_, _| true };
     replica.dirs.compact(&replica.log, &run).unwrap().is_some()
@@ -216,4 +219,61 @@ fn a_flipped_offset_above_the_recovery_point_moves_no_record() {
             assert_eq!(replica.log.lost_end(), Some(start.plus(4)));
         }
     }
+}
+
+/// A log whose tombstone has expired, and a copy of it from before that tombstone.
+fn with_older_copy() -> (Replica, Home) {
+    let replica = Replica::open(Home::in_memory(compacted()));
+    for key in ["kept", "gone", "other"] {
+        replica.log.roll().unwrap();
+        append(&replica.log, &batch_of(&[(key, Some("old"), 0)]));
+    }
+    let home = replica.stop();
+    let older = copy_of(&home);
+
+    let replica = Replica::open(home);
+    for (key, value) in [("gone", None), ("new", Some("v"))] {
+        replica.log.append_as_leader(&[batch_of(&[(key, value, 0)])], LeaderEpoch(7), NOW).unwrap();
+    }
+    for seconds in [0, 10] {
+        replica.log.append_as_leader(&[batch("newer", 1)], LeaderEpoch(7), NOW).unwrap();
+        replica.log.roll().unwrap();
+        clean(&replica, seconds);
+    }
+    replica.log.append_as_leader(&[batch("newest", 1)], LeaderEpoch(7), NOW).unwrap();
+    assert_eq!(values(&replica).len(), 3);
+    (replica, older)
+}
+
+fn copy_back(older: &Home, home: &Home, which: impl Fn(&str) -> bool) {
+    for name in older.files().into_iter().filter(|name| which(name)) {
+        fs::copy(older.log_dir().join(&name), home.log_dir().join(&name)).unwrap();
+    }
+}
+
+#[test]
+fn merged_segments_that_are_put_back_revive_no_key() {
+    let (replica, older) = with_older_copy();
+    let expected = values(&replica);
+    let home = replica.stop();
+    let present = home.files();
+    copy_back(&older, &home, |name| !present.iter().any(|file| file == name));
+    assert!(segments(&home).iter().any(|(base, _)| *base == 1));
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.verify(), []);
+    assert_eq!(values(&replica), expected);
+}
+
+#[test]
+fn an_older_copy_over_the_directory_is_reported_and_repaired_completely() {
+    let ((replica, older), (source, _)) = (with_older_copy(), with_older_copy());
+    let home = replica.stop();
+    copy_back(&older, &home, |_| true);
+
+    let replica = Replica::open(home);
+    assert!(replica.batches().is_err());
+    replica.log.recopy_segments(Recopy::Unverified);
+    replica.repair_from(&[&source]).unwrap();
+    assert_eq!(values(&replica), values(&source));
 }

@@ -241,3 +241,27 @@ fn records_that_replace_truncated_ones_are_not_foreign() {
     assert_eq!(replica.log.log_end_offset(), Offset(30));
     assert_eq!(replica.verify(), []);
 }
+
+#[test]
+fn a_segment_that_reaches_into_the_next_one_hides_none_of_its_records() {
+    let longer = with_records(config(), "values", 10);
+    append(&longer.log, &batch("surplus", 3));
+    let longer = longer.stop();
+    let whole = with_records(config(), "values", 25);
+    let expected = read_all(&whole.log, Offset::ZERO, 1 << 20);
+
+    let home = whole.stop();
+    fs::remove_file(&segments(&home)[0].1).unwrap();
+    let home = Replica::open(home).stop();
+    copy_segment(&longer, &home, 0);
+
+    let replica = Replica::open(home);
+    assert_eq!(replica.damaged(), []);
+    assert_eq!(texts(&read_all(&replica.log, Offset::ZERO, 1 << 20)), texts(&expected));
+
+    assert!(replica.log.needs_rewrite());
+    replica.repair_from(&[]).unwrap();
+    assert_eq!(saved_files(&replica.home), 1);
+    assert_eq!(replica.verify(), []);
+    assert!(!replica.log.needs_rewrite());
+}

@@ -273,3 +273,36 @@ fn a_gap_whose_append_was_interrupted_is_no_damage() {
     Replica::open(replica.kill());
     assert!(!mark.exists());
 }
+
+#[test]
+fn a_copy_of_all_segments_does_not_pass_over_an_epoch_that_the_log_has_missed() {
+    let copied = |batches: &[(i64, i32)]| {
+        let replica = Replica::open(Home::in_memory(compacted()));
+        for &(offset, epoch) in batches {
+            let mut batch = five_records_at(offset);
+            batch.header.leader_epoch = LeaderEpoch(epoch);
+            replica.dirs.append_as_follower(&replica.log, &[batch], NOW).unwrap();
+            replica.log.roll().unwrap();
+        }
+        replica.log.note_high_watermark(replica.log.log_end_offset());
+        replica
+    };
+    let batches = [(0, 0), (10, 7), (40, 7)];
+    let source = copied(&batches);
+
+    // Without these files, the epoch seems to begin at 40.
+    let home = copied(&batches).stop();
+    fs::write(&segments(&home)[1].1, []).unwrap();
+    fs::remove_file(home.log_dir().join(names::LEADER_EPOCHS)).unwrap();
+    fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
+    let replica = Replica::open(without_spans(home));
+    assert_eq!(replica.log.epoch_of(Offset(15)), LeaderEpoch(0));
+
+    replica.log.recopy_segments(Recopy::Unverified);
+    replica.repair_from(&[&source]).unwrap();
+    assert_eq!(base_offsets(&replica), [0, 10, 40]);
+
+    let diverged = copied(&[(0, 0), (40, 0)]);
+    diverged.log.recopy_segments(Recopy::Unverified);
+    assert!(diverged.repair_from(&[&source]).is_err());
+}
