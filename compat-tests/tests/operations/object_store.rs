@@ -354,9 +354,10 @@ fn a_node_without_a_store_has_no_checks_and_no_metrics_for_one() {
     let found = shell.run("doctor", "").out;
     let checks: Vec<&str> = found.lines().filter_map(|row| row.split('\t').next()).collect();
     let of_node = ["node 0: address", "node 0: disk", "node 0: clock", "node 0: open files"];
+    let ports = ["node 0: port"; 3];
     assert_eq!(
         checks,
-        [&["bootstrap"], &of_node[..], &["partitions", "min.insync.replicas"]].concat()
+        [&["bootstrap"], &of_node[..], &ports, &["partitions", "min.insync.replicas"]].concat()
     );
     assert!(!metrics(&shell.broker).contains("gofka_remote_"));
     assert_eq!(shown(&shell.broker, "storage")["nodes"], json!([]));

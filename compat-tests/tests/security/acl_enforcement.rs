@@ -8,6 +8,7 @@ use compat_tests::faults::seed::Seed;
 use compat_tests::first_user::Node;
 use compat_tests::ports;
 use compat_tests::process::passes;
+use compat_tests::secured::STANDARD_AUTHORIZER;
 use compat_tests::setup::Tool;
 use compat_tests::shell::{self, Shell};
 
@@ -180,6 +181,16 @@ fn a_permission_on_the_cluster_does_not_override_the_deny_acl_of_a_topic() {
 }
 
 #[test]
+fn explain_names_the_denied_describe_that_stops_a_consumer() {
+    let node = start();
+    node.shell.output("acl add CN=reports --deny describe --topic pay", "");
+
+    let explain = |topic| node.shell.output(&format!("acl explain CN=reports read {topic}"), "");
+    assert!(explain("pay").contains("clients also need Describe"), "{}", explain("pay"));
+    assert!(!explain("orders").contains("Describe"), "{}", explain("orders"));
+}
+
+#[test]
 fn a_deny_acl_applies_to_every_client_but_the_owner() {
     let node = start();
     node.shell.output("acl add * --deny all --topic pay", "");
@@ -193,4 +204,59 @@ fn a_deny_acl_applies_to_every_client_but_the_owner() {
     // This command reads as a client, also for the owner.
     assert!(node.shell.complaint("consume pay --to end").contains("TOPIC_AUTHORIZATION_FAILED"));
     node.shell.output("topic delete pay --yes", "");
+}
+
+#[test]
+fn a_deny_acl_of_a_super_user_is_reported() {
+    let settings = [("authorizer.class.name", STANDARD_AUTHORIZER), ("super.users", "User:root")];
+    let shell = Shell { broker: Broker::start(Kind::Gofka, &settings) };
+    let warning = "the Deny ACLs do not restrict root";
+
+    for principal in ["ann", "*"] {
+        let added = shell.run(&format!("acl add {principal} --deny read --topic pay"), "");
+        assert!(added.status.success() && !added.complaint.contains(warning), "{added:?}");
+    }
+
+    assert!(shell.run("acl add root --deny read --topic pay", "").complaint.contains(warning));
+    assert!(shell.run("doctor", "").out.contains(warning));
+}
+
+#[test]
+fn doctor_says_when_it_cannot_see_all_topics() {
+    let node = start();
+    node.shell.output("acl enforce --yes", "");
+    node.shell.output("acl add ann --allow describe --cluster", "");
+
+    for (principal, _) in CLIENTS {
+        let settings = node.file(principal, "librdkafka.conf");
+        let found = shell::run(&format!("doctor --command-config {}", settings.display()), "").out;
+        assert!(found.contains("partitions\twarning\tonly the topics"), "{principal}: {found}");
+    }
+
+    let found = node.shell.run("doctor", "").out;
+    assert!(found.contains("partitions\tok") && !found.contains("not checked"), "{found}");
+}
+
+#[test]
+fn the_owner_gets_a_result_or_an_error_from_a_listener_that_admits_nobody() {
+    let node = start();
+    node.add("root", "--admin");
+    let settings = node.file("root", "librdkafka.conf");
+    let line =
+        format!("apply - --yes --remove-permissions --command-config {}", settings.display());
+    let closed = shell::run(&line, "cluster: {anonymous_access: none}");
+    assert!(closed.status.success(), "{closed:?}");
+
+    for command in ["consume orders --to end", "produce orders"] {
+        let said = node.shell.run(command, "x\n").complaint;
+        assert!(said.contains("is closed to unauthenticated clients"), "{command}: {said}");
+    }
+
+    let found = node.shell.run("doctor", "").out;
+    for row in ["bootstrap\twarning", "node 0: clock\tok", "partitions\tok"] {
+        assert!(found.contains(row), "{row}: {found}");
+    }
+
+    let said = node.shell.run("apply - --prune --dry-run", "topics: [orders]").complaint;
+    assert!(said.contains("--prune removes all users"), "{said}");
 }

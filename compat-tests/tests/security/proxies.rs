@@ -69,6 +69,15 @@ fn with_login_no_client_of_the_proxy_gets_in_without_credentials() {
 }
 
 #[test]
+fn a_login_for_only_the_rest_api_gets_a_warning() {
+    let node = Node::start(&[("rest.access", "login"), ("registry.access", "login")]);
+    let warning = "rest.access=login does not cover the console";
+
+    assert!(node.shell.broker.output().contains(warning));
+    assert!(doctor(&node).contains(warning));
+}
+
+#[test]
 fn with_users_the_start_the_command_and_the_doctor_warn() {
     Tool::Https.ensure();
     let node = Node::start(&[("rest.access", "users")]);

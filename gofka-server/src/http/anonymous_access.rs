@@ -15,6 +15,13 @@ const PROXY_SKIPS_LOGIN: &str = "rest.access=users admits programs on this machi
     login, set rest.access=login, and behind a proxy also console.access=login, \
     registry.access=login and metrics.access=login";
 
+const OTHER_ROUTES_ARE_OPEN: &str = "rest.access=login does not cover the console and the schema \
+    registry. At least one of them admits programs on this machine without credentials, such as a \
+    proxy with all its clients. Set console.access=login and registry.access=login too";
+
+const CONSOLE: &str = "the console";
+const REGISTRY: &str = "the schema registry";
+
 impl Pages {
     /// The routes of `port`, which is bound to `address`.
     pub(crate) fn anonymous_access(&self, port: Port, address: SocketAddr) -> Vec<RouteAccess> {
@@ -35,7 +42,7 @@ impl Pages {
             add("metrics", &|peer| self.guard.trusts(peer, &headers));
             #[cfg(feature = "commands")]
             if let Some(console) = &self.console {
-                add("the console", &|peer| console.is_open_to(self, peer, &headers));
+                add(CONSOLE, &|peer| console.is_open_to(self, peer, &headers));
             }
             if let Some(rest) = &self.rest {
                 add("the REST API", &|peer| rest.guard.admits_anonymous(peer));
@@ -44,15 +51,22 @@ impl Pages {
         if let Some(registry) = &self.registry
             && (self.has_registry_path || !is_pages)
         {
-            add("the schema registry", &|peer| registry.admits_anonymous(peer));
+            add(REGISTRY, &|peer| registry.admits_anonymous(peer));
         }
         routes
     }
 
     /// A warning if a proxy in front of `address` would let its clients skip the login.
     pub(crate) fn proxy_warning(&self, address: SocketAddr) -> Option<&'static str> {
-        let rest = self.rest.as_ref()?;
-        rest.guard.can_skip_login(client(address, true)).then_some(PROXY_SKIPS_LOGIN)
+        let guard = &self.rest.as_ref()?.guard;
+        if guard.can_skip_login(client(address, true)) {
+            return Some(PROXY_SKIPS_LOGIN);
+        }
+
+        let has_open_data = self.anonymous_access(Port::Pages, address).iter().any(|route| {
+            route.reach != Reach::Nowhere && [CONSOLE, REGISTRY].contains(&route.route.as_str())
+        });
+        (guard.requires_login() && has_open_data).then_some(OTHER_ROUTES_ARE_OPEN)
     }
 }
 

@@ -142,6 +142,10 @@ impl RestGuard {
         self.access == RestAccess::Users && self.admits_anonymous(local)
     }
 
+    pub(super) fn requires_login(&self) -> bool {
+        self.access == RestAccess::Login
+    }
+
     fn refusal(&self, identity: Identity<'_>, peer: Peer) -> Error {
         let why = match self.access {
             _ if self.allows(Identity::User(""), peer) => {

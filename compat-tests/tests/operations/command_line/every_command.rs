@@ -40,7 +40,7 @@ type Row = (&'static str, &'static str, Writes, &'static str);
 
 const COMMANDS: &[Row] = &[
     ("acl add", "writer-OWN --allow write --topic orders", Nothing, ""),
-    ("acl enforce", "--off --yes", Nothing, ""),
+    ("acl enforce", "--off --yes", Complaint, ""),
     ("acl explain", "reader-full read --topic orders", Output, ""),
     ("acl list", "--topic orders", Output, ""),
     ("acl remove", "--principal reader-OWN --yes", Output, "--principal nobody --yes"),
@@ -314,7 +314,9 @@ fn end(mut process: Process, line: &str) -> (Option<i32>, String) {
 fn ends(line: &str, stdout: Stdio, is_mistake: bool) -> String {
     let (code, said) = end(start(line, stdout), line);
     let expected = if is_mistake { (Some(1), 1) } else { (Some(0), 0) };
-    assert_eq!((code, said.lines().count()), expected, "{line}: {said}");
+    // `apply` lists what its file does not name.
+    let complaints = said.lines().filter(|line| !line.ends_with("--prune removes such entries"));
+    assert_eq!((code, complaints.count()), expected, "{line}: {said}");
     said
 }
 

@@ -158,12 +158,16 @@ pub struct AccessStatus {
     pub has_older_brokers: bool,
     /// The clients that can connect, and need no Allow ACL.
     pub unrestricted: Vec<ClientKind>,
+    /// The names in `super.users`, to which no ACL applies.
+    pub super_users: Vec<String>,
     /// Who can use each port and route without credentials.
     pub routes: Vec<RouteAccess>,
     /// Settings that protect less than they seem to.
     pub warnings: Vec<String>,
     /// The caller's principal; `None` for the node's owner.
     pub caller: Option<String>,
+    /// Whether the caller may describe every topic that exists.
+    pub caller_sees_all_topics: bool,
     /// Whether the caller may read all topics, and so see all of them and their schemas.
     pub caller_reads_all_topics: bool,
 }

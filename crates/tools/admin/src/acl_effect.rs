@@ -25,7 +25,30 @@ pub fn warnings(
     let has_denial = acls.iter().any(|acl| acl.permission == Permission::Deny);
     let about_denials = about_older_brokers(access).filter(|_| has_denial).map(str::to_owned);
 
-    about_allows(client, access, acls, new_users).into_iter().chain(about_denials).collect()
+    let about_allows = about_allows(client, access, acls, new_users);
+    [about_allows, about_denials, about_super_users(access, acls)].into_iter().flatten().collect()
+}
+
+fn about_super_users(access: &AccessStatus, acls: &[Acl]) -> Option<String> {
+    let denials = acls.iter().filter(|acl| acl.permission == Permission::Deny);
+    let denied: BTreeSet<_> =
+        denials.filter_map(|acl| acl.principal.strip_prefix("User:")).collect();
+
+    let mut names: Vec<_> = access.super_users.iter().map(String::as_str).collect();
+    // A Deny for everyone is not meant for the administrators, but it is for anonymous clients.
+    let anonymous = Principal::anonymous();
+    names.retain(|name| {
+        denied.contains(name) || (*name == anonymous.name() && denied.contains(WILDCARD))
+    });
+    if names.is_empty() {
+        return None;
+    }
+
+    Some(format!(
+        "the Deny ACLs do not restrict {}, because super users may do everything. To apply them, \
+         remove the name from super.users on all brokers",
+        crate::list::first_of(&names, PRINCIPALS_SHOWN)
+    ))
 }
 
 /// A warning if other brokers of the cluster ignore Deny ACLs that this one applies.

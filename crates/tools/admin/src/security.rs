@@ -5,7 +5,7 @@
 use gofka_client::Connection;
 use gofka_client::blocking::Client;
 use gofka_core::error::ErrorCode;
-use gofka_core::security::{SecurityRequest, SecurityStatus};
+use gofka_core::security::{PlainAccess, SecurityRequest, SecurityStatus};
 use gofka_core::tagged_fields::SECURITY;
 use kafka_protocol::messages::AlterUserScramCredentialsRequest;
 
@@ -32,6 +32,11 @@ pub fn try_request(
 /// The node's status, unless it has none or does not show it to this client.
 pub fn visible_status(connection: &mut Connection) -> Option<SecurityStatus> {
     try_request(connection, &SecurityRequest::Describe).ok().flatten()
+}
+
+/// Whether the cluster refuses unauthenticated clients of other machines, or all of them.
+pub fn is_closed(connection: &mut Connection) -> bool {
+    visible_status(connection).is_some_and(|status| status.plain != PlainAccess::Open)
 }
 
 /// Like `try_request`, for a command that works only with Gofka.

@@ -1,6 +1,6 @@
 //! What `gofka produce` and `gofka consume` share: librdkafka's configuration and its errors.
 
-use gofka_admin::ConnectionSettings;
+use gofka_admin::{ConnectionSettings, Error, Result, fail, security};
 use gofka_client::explanations::explained;
 use rdkafka::config::ClientConfig;
 use rdkafka::error::KafkaError;
@@ -13,6 +13,31 @@ pub(crate) fn config(access: &ConnectionSettings, id: &str) -> ClientConfig {
     }
     config.set("client.id", id);
     config
+}
+
+/// Fails if only the node's owner may connect, or see `topics`. librdkafka is never the owner, and
+/// would keep trying. It reports the other failures itself.
+pub(crate) fn check_access(access: &ConnectionSettings, topics: &[String]) -> Result<()> {
+    if !access.uses_owner_socket {
+        return Ok(());
+    }
+
+    let as_client = ConnectionSettings { uses_owner_socket: false, ..access.clone() };
+    if let Ok(mut client) = as_client.connect() {
+        return match client.topics(Some(topics)).map_err(Error::from) {
+            Err(error) if error.is_denial() => Err(error),
+            _ => Ok(()),
+        };
+    }
+
+    if security::is_closed(access.connect()?.any()) {
+        return fail!(
+            "the listener at {} is closed to unauthenticated clients. This command is an ordinary \
+             client, also for the node's owner, so pass --command-config with a user's settings",
+            access.servers
+        );
+    }
+    Ok(())
 }
 
 /// The message for a librdkafka error.

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use compat_tests::damage_report::metric;
 use compat_tests::paths;
 use compat_tests::process::passes;
 
@@ -139,6 +140,11 @@ queues: [{group: a, topic: jobs}, {group: b, topic: jobs}, {group: c, topic: job
         assert!(said.contains(part), "{said}");
     }
     assert!(!said.contains("dlq.c"), "{said}");
+
+    // The client repeats a request about a topic that does not exist for seconds.
+    let name = r#"gofka_requests_received_total{api_key="DescribeConfigs",api_version="4"}"#;
+    let requests = metric(broker, name).expect("a count");
+    assert!(requests < 25, "{requests}");
 }
 
 #[test]

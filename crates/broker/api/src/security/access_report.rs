@@ -90,7 +90,15 @@ pub(super) fn explain(
             (false, "every listener requires authentication".to_owned())
         } else if decide(caller, Action::Connect, &policy) {
             let ruling = rule_on(&policy, caller, operation, resource, &query.name);
-            (ruling.is_allowed(), ruling.to_string())
+            let mut reason = ruling.to_string();
+
+            let describe = policy.rule_on(caller, Operation::Describe, resource, &query.name);
+            let looks_up_topic = resource == ResourceType::Topic
+                && matches!(operation, Operation::Read | Operation::Write);
+            if ruling.is_allowed() && looks_up_topic && !describe.is_allowed() {
+                reason = format!("{reason}; but clients also need Describe, denied by: {describe}");
+            }
+            (ruling.is_allowed(), reason)
         } else {
             (false, "the listener is closed to unauthenticated clients".to_owned())
         };
@@ -141,9 +149,13 @@ pub(super) fn status(context: &RequestContext) -> AccessStatus {
         has_authorizer: broker.config.authorizer.is_some(),
         has_older_brokers: !image.can_enforce_acls(),
         unrestricted: unrestricted(broker, &image, &policy),
+        super_users: policy.authorizer.iter().flat_map(|rules| rules.super_users.clone()).collect(),
         routes,
         warnings,
         caller: (!is_owner).then(|| context.principal().to_string()),
+        caller_sees_all_topics: image.topics.keys().all(|name| {
+            context.is_allowed(Operation::Describe, ResourceType::Topic, name.as_str())
+        }),
         caller_reads_all_topics: reads_all_topics(context, &image),
     }
 }

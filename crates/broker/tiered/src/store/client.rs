@@ -314,3 +314,25 @@ impl Store for Client {
         self.deadline.each_within(results.boxed()).try_collect().boxed()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn download_error(code: &str) -> StoreError {
+        let body = format!("400 Bad Request: <Error><Code>{code}</Code></Error>");
+        let error = object_store::Error::Generic { store: "S3", source: body.into() };
+        explain_download("a/b", &error)
+    }
+
+    #[test]
+    fn an_unusable_key_is_told_from_a_failure_of_the_store() {
+        for code in ["KMS.NotFoundException", "KMS.KMSInvalidStateException", "CloudKmsDisabledKey"]
+        {
+            assert!(matches!(download_error(code), StoreError::Refused(_)), "{code}");
+        }
+        for code in ["SlowDown", "InternalError", "KMS.ThrottlingException"] {
+            assert!(matches!(download_error(code), StoreError::Failed(_)), "{code}");
+        }
+    }
+}

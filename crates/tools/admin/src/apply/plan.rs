@@ -154,8 +154,15 @@ impl<'a> Plan<'a> {
 
     /// What is valid, but harmful or without effect in this cluster.
     pub fn warnings(&self, client: &mut Client) -> Result<Vec<String>> {
-        let mut found = warnings::about_topics(client, self.file, &self.metadata.topics.grown)?;
+        let mut found = warnings::about_topics(client, self.file, &self.metadata.topics)?;
         found.extend(warnings::about_acls(client, self.file));
+
+        let removes_all_users = self.metadata.pruned.has_users() && self.file.users.is_empty();
+        if removes_all_users && security::is_closed(client.any()) {
+            let why = "--prune removes all users of a cluster whose listener is closed, so only \
+                       the nodes' owners can administer it afterwards; keep one in the file";
+            found.push(why.to_owned());
+        }
         Ok(found)
     }
 

@@ -27,7 +27,7 @@ const RECORDS_MAX: usize = 2_000;
 const ASSUMED_PARTITIONS: i32 = 20;
 
 pub(super) struct TopicChanges<'a> {
-    new: Vec<&'a Topic>,
+    pub(super) new: Vec<&'a Topic>,
     pub(super) grown: Vec<(&'a Topic, i32)>,
     altered: Vec<Alteration<'a>>,
     allowed: Allowed,

@@ -1,27 +1,27 @@
 //! Finds what is valid, but harmful or without effect in this cluster.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use gofka_client::blocking::Client;
 
 use super::difference::Entry;
 use super::file::{ClusterFile, Topic};
 use super::settings::{self, Resource};
+use super::topics::TopicChanges;
 use crate::queue::redrive::DEAD_LETTERS;
 use crate::queue::settings::TAKES_DEAD_LETTERS;
 use crate::{Result, acl_effect, security};
 
 const POLICY: &str = "cleanup.policy";
 
-/// `grown` are the topics that get more partitions.
 pub(super) fn about_topics(
     client: &mut Client,
     file: &ClusterFile,
-    grown: &[(&Topic, i32)],
+    changes: &TopicChanges<'_>,
 ) -> Result<Vec<String>> {
     let mut warnings = Vec::new();
 
-    let grown: Vec<_> = grown.iter().map(|(topic, _)| *topic).collect();
+    let grown: Vec<_> = changes.grown.iter().map(|(topic, _)| *topic).collect();
     for (topic, policy) in grown.iter().zip(future_values(client, &grown, POLICY)?) {
         if policy.contains("compact") {
             warnings.push(topic.line.before(format_args!(
@@ -34,12 +34,23 @@ pub(super) fn about_topics(
 
     let by_name: HashMap<_, _> = file.topics.iter().map(|topic| (&topic.name, topic)).collect();
     let names = file.queues.iter().filter_map(|queue| queue.settings.values.get(DEAD_LETTERS));
-    let targets: Vec<_> = names.filter_map(|name| by_name.get(&name.value).copied()).collect();
+    let targets = names.filter_map(|name| by_name.get(&name.value).copied());
+    // The client would wait for a topic that does not exist yet.
+    let new_names: HashSet<_> = changes.new.iter().map(|topic| &topic.name).collect();
+    let (new, existing): (Vec<_>, Vec<_>) =
+        targets.partition(|topic| new_names.contains(&topic.name));
+
     for (name, harmful, consequence) in [
         (POLICY, "compact", "it keeps only the last dead letter of each key, and none without one"),
         (TAKES_DEAD_LETTERS, "false", "it gets no dead letters"),
     ] {
-        for (topic, value) in targets.iter().zip(future_values(client, &targets, name)?) {
+        let mut values = future_values(client, &existing, name)?;
+        for topic in &new {
+            let setting = topic.settings.values.get(name);
+            values.push(setting.map_or_else(String::new, |set| settings::normal(name, &set.value)));
+        }
+
+        for (topic, value) in existing.iter().chain(&new).zip(values) {
             if value.contains(harmful) {
                 warnings.push(topic.line.before(format_args!(
                     "the dead-letter topic {} has {name}={value}, so {consequence}",
@@ -58,7 +69,7 @@ fn future_values(client: &mut Client, topics: &[&Topic], name: &str) -> Result<V
 
     let mut values = Vec::new();
     settings::describe(client, Resource::Topic, &entries, &mut |index, current| {
-        // The topic may not exist yet.
+        // A dry run may lack the permission.
         let current = current.unwrap_or_default();
         let wanted = &topics[index].settings;
         let is_set = settings::find(current, name).is_some_and(settings::is_override);

@@ -44,8 +44,9 @@ impl Hook {
         let logs = &self.logs;
         say(&format!("chart: waiting for node 0 to apply apply.file. Its progress is in: {logs}"));
 
+        let mut last_reason = String::new();
         loop {
-            match self.ask().as_deref() {
+            let reason = match self.ask().as_deref() {
                 Ok(APPLIED) => {
                     say("chart: the cluster matches apply.file");
                     return Ok(());
@@ -54,9 +55,16 @@ impl Hook {
                     let why = "node 0 cannot apply apply.file";
                     return Err(format!("{why}. For the reason, run: {logs}").into());
                 }
+                Ok(_) => "it waits for the cluster, or does not have this release yet".to_owned(),
                 // The pod does not exist yet, or is about to be replaced.
-                Ok(_) | Err(_) => thread::sleep(PAUSE),
+                Err(error) => format!("cannot reach it at {} ({error})", self.agent),
+            };
+
+            if reason != last_reason {
+                say(&format!("chart: still waiting for node 0: {reason}"));
+                last_reason = reason;
             }
+            thread::sleep(PAUSE);
         }
     }
 

@@ -62,7 +62,8 @@ pub(crate) enum Action {
     ///
     /// Without this command or authorizer.class.name, such clients may read, write and delete every
     /// topic that no deny ACL names. Create their ACLs first. The principal of an unauthenticated
-    /// client is ANONYMOUS. The command applies to all nodes, and to existing connections.
+    /// client is ANONYMOUS. The command applies to all nodes, and to existing connections. Nodes
+    /// that run 0.5.0 or earlier can then no longer start.
     ///
     /// Example: gofka acl enforce --yes
     Enforce {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use gofka_admin::{ConnectionSettings, Error, Result, clock};
+use gofka_admin::clock;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 
 use crate::say;
@@ -30,22 +30,6 @@ impl Outage {
                  because the object store fails; still trying. Run gofka doctor to find the cause");
         }
         self.since.get_or_insert_with(clock::timer_now).elapsed() < SERVER_ERROR_TIMEOUT
-    }
-}
-
-/// Fails if only the node's owner may see `topics`. librdkafka is never the owner, and would wait
-/// for their leaders forever.
-pub(super) fn check_visible(access: &ConnectionSettings, topics: &[String]) -> Result<()> {
-    if !access.uses_owner_socket {
-        return Ok(());
-    }
-
-    // librdkafka reports the other failures.
-    let as_client = ConnectionSettings { uses_owner_socket: false, ..access.clone() };
-    let Ok(mut client) = as_client.connect() else { return Ok(()) };
-    match client.topics(Some(topics)).map_err(Error::from) {
-        Err(error) if error.is_denial() => Err(error),
-        _ => Ok(()),
     }
 }
 

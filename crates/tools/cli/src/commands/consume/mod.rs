@@ -106,7 +106,7 @@ impl ConsumeArgs {
         let access = self.cluster.access()?;
         let mut client = access.connect()?;
         let topics = client.topics(Some(&self.topics))?;
-        errors::check_visible(&access, &self.topics)?;
+        librdkafka::check_access(&access, &self.topics)?;
         let registry = self.decode.then(|| self.registry.connect(&access)).transpose()?;
         let mut reader = self.reader(&access)?;
         if let Some(registry) = registry {

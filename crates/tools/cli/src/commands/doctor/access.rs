@@ -9,7 +9,6 @@ use gofka_client::blocking::Client;
 use gofka_core::security::{EXPOSED_CA_KEY, Reach, RouteAccess, SecurityRequest, SecurityStatus};
 
 use super::findings::Findings;
-use crate::ClusterFlags;
 
 pub(super) fn check_node(id: i32, connection: &mut Connection, findings: &mut Findings) {
     match security::try_request(connection, &SecurityRequest::Describe) {
@@ -62,22 +61,18 @@ fn describe_port(routes: &[RouteAccess]) -> String {
     format!("{} admits without credentials: {}", routes[0].address, parts.join("; "))
 }
 
-/// If `client` may not see the cluster's status, the command tries as the owner of a local node.
-pub(super) fn check_cluster(client: &mut Client, flags: &ClusterFlags, findings: &mut Findings) {
-    if let Some(status) = security::visible_status(client.any()) {
-        return check_status(client, status, findings);
-    }
-
-    if let Ok(access) = flags.access()
-        && let Ok(mut owner) = access.connect()
-        && let Some(status) = security::visible_status(owner.any())
-    {
-        report("local node", &status, findings);
-        check_status(&mut owner, status, findings);
+/// Whether the cluster may have topics that this client is not allowed to describe.
+pub(super) fn may_miss_topics(connection: &mut Connection) -> bool {
+    match security::try_request(connection, &SecurityRequest::Describe) {
+        Ok(status) => status
+            .and_then(|status| status.access)
+            .is_some_and(|access| !access.caller_sees_all_topics),
+        Err(why) => why.is_denial(),
     }
 }
 
-fn check_status(client: &mut Client, status: SecurityStatus, findings: &mut Findings) {
+pub(super) fn check_cluster(client: &mut Client, findings: &mut Findings) {
+    let Some(status) = security::visible_status(client.any()) else { return };
     if status.has_exposed_key() {
         findings.warn("CA key", EXPOSED_CA_KEY);
     }

@@ -5,6 +5,7 @@
 //! `--slow` is in `slow.rs`, and the checks of the object store are in `storage.rs`.
 
 mod access;
+mod addresses;
 mod balance;
 mod findings;
 mod half_dead;
@@ -18,11 +19,10 @@ use std::collections::BTreeMap;
 
 use clap::Parser;
 use gofka_admin::storage::Reports;
-use gofka_admin::{Result, clock, cluster_status, fail, node_facts, security};
+use gofka_admin::{Result, clock, cluster_status, fail, node_facts};
 use gofka_client::blocking::{Client, wait};
 use gofka_client::explanations::explained;
-use gofka_client::{Connection, dial, name_of};
-use gofka_core::security::{PlainAccess, SecurityStatus};
+use gofka_client::{Connection, name_of};
 use gofka_core::tagged_fields::NodeFacts;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
@@ -32,6 +32,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 
 use crate::{ClusterFlags, Output, Stop, progress};
+use addresses::Addresses;
 use findings::Findings;
 
 /// Retention and offset lookups use timestamps, so the clocks of the nodes should agree.
@@ -46,6 +47,9 @@ const OPEN_FILES_MIN: u64 = 10_000;
 ///
 /// The command exits with code 1 if a check finds a problem that needs action. Warnings do not
 /// change the exit code.
+///
+/// On a node's machine and without credentials, the command tests the addresses as a client, and
+/// checks the rest as the node's owner.
 ///
 /// Each broker that has an object store tests it, by writing, reading and deleting two small
 /// objects. That test requires Alter permission on the cluster.
@@ -76,17 +80,21 @@ impl DoctorArgs {
             return slow::run(&self.cluster, self.output, self.count);
         }
         let mut findings = Findings::new();
-        let mut client = self.cluster.as_a_client()?.connect()?;
+        // The owner of a local node may see more than a client, but does not use the node's port.
+        let mut client = self.cluster.access()?.connect()?;
         let ids = client.ids()?;
-        findings.ok("bootstrap", format!("{} responds", client.any().address()));
-        let is_shut_out = is_shut_out(client.any());
+        let mut addresses = Addresses::connect(&self.cluster, &mut client, &mut findings)?;
+
         let mut stores = Reports::default();
         for id in progress::over("nodes", ids) {
-            if let Err(why) = check_node(&mut client, id, is_shut_out, &mut stores, &mut findings) {
+            if let Err(why) =
+                check_node(&mut client, id, &mut addresses, &mut stores, &mut findings)
+            {
                 findings.wrong(format!("node {id}: answers"), why);
             }
         }
-        access::check_cluster(&mut client, &self.cluster, &mut findings);
+
+        access::check_cluster(&mut client, &mut findings);
         if let Err(why) = check_replicas(&mut client, &mut findings) {
             findings.wrong("partitions", why);
         }
@@ -106,41 +114,23 @@ impl DoctorArgs {
     }
 }
 
-/// Connects to the node's advertised address and checks the node's health.
+/// Checks the node's advertised address and its health.
 fn check_node(
     client: &mut Client,
     id: i32,
-    is_shut_out: bool,
+    addresses: &mut Addresses,
     stores: &mut Reports,
     findings: &mut Findings,
 ) -> Result<()> {
     let cluster = cluster_id(client.any())?;
     let address = client.address(id).unwrap_or_default().to_owned();
     let check = format!("node {id}: address");
-    if is_shut_out && wait(client.advertised(id)).is_err() && wait(dial(&address)).is_ok() {
-        let helps = "pass --command-config with credentials to check this node";
-        findings.warn(
-            check,
-            format!("{address} refuses unauthenticated clients from other machines; {helps}"),
-        );
-        return Ok(());
-    }
+    let is_reachable = addresses.check(id, &address, findings);
+
     let connection = match wait(client.advertised(id)) {
         Ok(connection) => connection,
-        Err(why) => {
-            // The address may be reachable, but the broker may present a wrong certificate.
-            let found = if wait(dial(&address)).is_ok() {
-                format!(": {why}")
-            } else {
-                ", which cannot be reached from this machine".to_owned()
-            };
-            let detail = format!(
-                "the node advertises {address}{found}; if the node is running behind NAT or in a \
-                 container, set advertised.listeners to an address that clients can reach"
-            );
-            findings.wrong(check, detail);
-            return Ok(());
-        }
+        Err(why) if is_reachable => return Err(why.into()),
+        Err(_) => return Ok(()),
     };
     if cluster_id(connection)? != cluster {
         let detail =
@@ -163,7 +153,9 @@ fn check_node(
         findings.wrong(check, detail);
         return Ok(());
     }
-    findings.ok(check, format!("{address} responds"));
+    if is_reachable {
+        findings.ok(check, format!("{address} responds"));
+    }
     check_disks(id, &response, findings);
     if let Some(facts) = facts {
         check_facts(id, &facts, (before_ms, after_ms), findings);
@@ -173,12 +165,6 @@ fn check_node(
         access::check_node(id, connection, findings);
     }
     Ok(())
-}
-
-/// Whether `gofka listener close` blocks this client from the nodes on other machines.
-fn is_shut_out(connection: &mut Connection) -> bool {
-    let is_closed = |status: SecurityStatus| status.plain != PlainAccess::Open;
-    connection.mechanism().is_none() && security::visible_status(connection).is_some_and(is_closed)
 }
 
 fn cluster_id(connection: &mut Connection) -> Result<Option<StrBytes>> {
@@ -263,6 +249,11 @@ fn check_replicas(client: &mut Client, findings: &mut Findings) -> Result<()> {
     match status.problems() {
         None if status.is_outdated => {
             findings.warn("partitions", "could not be checked without an active controller");
+        }
+        None if access::may_miss_topics(client.any()) => {
+            let detail = "only the topics that this client may describe were checked; run the \
+                          command as an administrator, or on a node as its owner";
+            findings.warn("partitions", detail);
         }
         None => {
             findings.ok("partitions", "all partitions have a leader, with every copy in sync");

@@ -25,6 +25,7 @@ pub(crate) fn with_producer(
     settings: &[(String, String)],
     send_all: impl FnOnce(&Producer, &Interrupt) -> Result<()>,
 ) -> Result<(), Stop> {
+    librdkafka::check_access(access, &[])?;
     let producer = Arc::new(producer(access, topic, settings)?);
     for _ in 0..2 {
         // Each response makes librdkafka request its producer ID. Otherwise it waits 500 ms,
