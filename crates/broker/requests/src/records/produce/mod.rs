@@ -88,6 +88,10 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     }
     let topics = request.topic_data.iter();
     let partitions: usize = topics.map(|topic| topic.partition_data.len()).sum();
+    if acks == -1 {
+        work.waiting = Vec::with_capacity(partitions);
+    }
+
     let may_write = |topic: &str| context.may(Operation::Write, ResourceType::Topic, topic);
     let is_transactional = work.transaction.is_some();
     let append = || work.append_all(&map, request, may_write);
@@ -187,8 +191,11 @@ impl Work {
         may_write: impl Fn(&str) -> bool,
     ) -> ProduceResponse {
         self.acks = request.acks;
+        let topics = each_once(request.topic_data);
+
         let mut response = ProduceResponse::default();
-        for topic in each_once(request.topic_data) {
+        response.responses = Vec::with_capacity(topics.len());
+        for topic in topics {
             let entry = find_topic(self.version, map, &topic, &may_write);
             let answer = self.append_topic(entry, topic, response.responses.len());
             response.responses.push(answer);
@@ -211,6 +218,7 @@ impl Work {
     ) -> TopicProduceResponse {
         let mut answer =
             TopicProduceResponse::default().with_name(topic.name).with_topic_id(topic.topic_id);
+        answer.partition_responses = Vec::with_capacity(topic.partition_data.len());
         for data in topic.partition_data {
             let at = (topic_at, answer.partition_responses.len());
             let response = match entry {
