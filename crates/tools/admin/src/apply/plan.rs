@@ -154,7 +154,8 @@ impl<'a> Plan<'a> {
 
     /// What is valid, but harmful or without effect in this cluster.
     pub fn warnings(&self, client: &mut Client) -> Result<Vec<String>> {
-        let mut found = warnings::about_topics(client, self.file, &self.metadata.topics)?;
+        let TopicChanges { new, grown, .. } = &self.metadata.topics;
+        let mut found = warnings::about_topics(client, self.file, new, grown)?;
         found.extend(warnings::about_acls(client, self.file));
 
         let removes_all_users = self.metadata.pruned.has_users() && self.file.users.is_empty();

@@ -7,21 +7,22 @@ use gofka_client::blocking::Client;
 use super::difference::Entry;
 use super::file::{ClusterFile, Topic};
 use super::settings::{self, Resource};
-use super::topics::TopicChanges;
 use crate::queue::redrive::DEAD_LETTERS;
 use crate::queue::settings::TAKES_DEAD_LETTERS;
 use crate::{Result, acl_effect, security};
 
 const POLICY: &str = "cleanup.policy";
 
+/// `new` are the topics that get created, and `grown` those that get more partitions.
 pub(super) fn about_topics(
     client: &mut Client,
     file: &ClusterFile,
-    changes: &TopicChanges<'_>,
+    new: &[&Topic],
+    grown: &[(&Topic, i32)],
 ) -> Result<Vec<String>> {
     let mut warnings = Vec::new();
 
-    let grown: Vec<_> = changes.grown.iter().map(|(topic, _)| *topic).collect();
+    let grown: Vec<_> = grown.iter().map(|(topic, _)| *topic).collect();
     for (topic, policy) in grown.iter().zip(future_values(client, &grown, POLICY)?) {
         if policy.contains("compact") {
             warnings.push(topic.line.before(format_args!(
@@ -36,7 +37,7 @@ pub(super) fn about_topics(
     let names = file.queues.iter().filter_map(|queue| queue.settings.values.get(DEAD_LETTERS));
     let targets = names.filter_map(|name| by_name.get(&name.value).copied());
     // The client would wait for a topic that does not exist yet.
-    let new_names: HashSet<_> = changes.new.iter().map(|topic| &topic.name).collect();
+    let new_names: HashSet<_> = new.iter().map(|topic| &topic.name).collect();
     let (new, existing): (Vec<_>, Vec<_>) =
         targets.partition(|topic| new_names.contains(&topic.name));
 
