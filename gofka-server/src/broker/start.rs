@@ -5,8 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use gofka_assembly::{Broker, Common, InternalPort, Metadata, RunError};
+use gofka_cluster::links::ClusterLinks;
 use gofka_config::{Role, ServerConfig};
-use gofka_coordinators::cluster::links::ClusterLinks;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
 use gofka_listeners::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};

@@ -59,11 +59,13 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ),
     ("gofka-replicas", &["core", "node", "raft", "storage", "tiered", "wire"], ABOVE_THE_BROKER),
     (
+        "gofka-cluster",
+        &["balance", "config", "core", "node", "raft", "replicas", "storage", "wire"],
+        ABOVE_THE_BROKER,
+    ),
+    (
         "gofka-coordinators",
-        &[
-            "balance", "config", "core", "groups", "node", "raft", "registry", "replicas",
-            "storage", "wire",
-        ],
+        &["cluster", "core", "groups", "node", "raft", "registry", "replicas", "storage", "wire"],
         ABOVE_THE_BROKER,
     ),
     (
@@ -71,6 +73,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         &[
             "auth",
             "client",
+            "cluster",
             "config",
             "coordinators",
             "core",
@@ -92,6 +95,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         "gofka-assembly",
         &[
             "auth",
+            "cluster",
             "config",
             "coordinators",
             "core",
@@ -127,6 +131,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
             "assembly",
             "auth",
             "balance",
+            "cluster",
             "config",
             "coordinators",
             "core",
@@ -146,18 +151,8 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     (
         "gofka-listeners",
         &[
-            "api",
-            "assembly",
-            "auth",
-            "config",
-            "coordinators",
-            "core",
-            "node",
-            "raft",
-            "replicas",
-            "requests",
-            "tls",
-            "wire",
+            "api", "assembly", "auth", "cluster", "config", "core", "node", "raft", "replicas",
+            "requests", "tls", "wire",
         ],
         ABOVE_THE_BROKER,
     ),
@@ -166,6 +161,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         &[
             "assembly",
             "auth",
+            "cluster",
             "coordinators",
             "core",
             "groups",
@@ -188,6 +184,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
             "assembly",
             "auth",
             "cli",
+            "cluster",
             "config",
             "console",
             "coordinators",

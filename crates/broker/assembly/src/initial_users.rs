@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gofka_auth::sasl::{ScramCredential, ScramMechanism};
+use gofka_cluster::trust_keeper::TrustKeeper;
 use gofka_config::{BITNAMI_DEFAULT, InitialUser};
-use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
 use gofka_core::error::ApiError;
 use gofka_node::log;
 use gofka_raft::{Controller, MetadataImage, UserChange};

@@ -3,9 +3,9 @@
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use gofka_cluster::internal::link::Link;
+use gofka_cluster::internal::{Calls, ClusterSecret};
 use gofka_config::{Address, ServerConfig};
-use gofka_coordinators::cluster::internal::link::Link;
-use gofka_coordinators::cluster::internal::{Calls, ClusterSecret};
 use gofka_core::config::{Setting, broker_setting};
 use gofka_core::ids::NodeId;
 use gofka_node::security::trust::keyring::Keyring;

@@ -4,8 +4,8 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use gofka_cluster::internal::{Calls, enrolment};
 use gofka_config::{Address, NodeName, Role, ServerConfig, is_same_node};
-use gofka_coordinators::cluster::internal::{Calls, enrolment};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, Uuid};
 use gofka_core::time::MonotonicMs;

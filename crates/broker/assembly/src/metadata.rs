@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use gofka_cluster::internal::Calls;
+use gofka_cluster::trust_keeper::TrustKeeper;
 use gofka_config::ServerConfig;
-use gofka_coordinators::cluster::internal::Calls;
-use gofka_coordinators::cluster::trust_keeper::TrustKeeper;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::NodeId;
 use gofka_core::user_messages;

@@ -5,12 +5,12 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
+use gofka_cluster::balancer::Balancer;
+use gofka_cluster::catch_up::CatchUp;
+use gofka_cluster::lifecycle::Lifecycle;
+use gofka_cluster::links::ClusterLinks;
+use gofka_cluster::readiness::Readiness;
 use gofka_config::{Inputs, Role, ServerConfig};
-use gofka_coordinators::cluster::balancer::Balancer;
-use gofka_coordinators::cluster::catch_up::CatchUp;
-use gofka_coordinators::cluster::lifecycle::Lifecycle;
-use gofka_coordinators::cluster::links::ClusterLinks;
-use gofka_coordinators::cluster::readiness::Readiness;
 use gofka_coordinators::coordinator::{
     CoordinatorOptions, GroupCoordinator, ShareCoordinator, TransactionCoordinator, Watch,
 };
@@ -205,7 +205,7 @@ pub async fn open_broker(
     let announces = config.is_on(broker_setting::TELEMETRY_ALWAYS_ANNOUNCE);
     partitions.outrun(&controller).await;
     let broker = Arc::new(Broker {
-        balancer: Arc::new(Balancer::new(&options, links.clone())),
+        balancer: new_balancer(&options, links.clone()),
         tiering: start_tiering(&common, &options, &transactions, &groups, &shares, links.clone()),
         mirrors: start_mirrors(&common, &options, &groups, &schemas, &shares, links.clone()),
         catch_up: CatchUp::default(),
@@ -257,4 +257,9 @@ pub async fn broker_for_tests(dir: &Path) -> Arc<Broker> {
     };
     let config = ServerConfig::load(&inputs).expect("the settings are valid");
     broker_without_sockets(config).await.expect("opens")
+}
+
+fn new_balancer(options: &CoordinatorOptions, links: Arc<dyn Links>) -> Arc<Balancer> {
+    let CoordinatorOptions { controller, partitions, fixed, clock, .. } = options.clone();
+    Arc::new(Balancer::new(controller, partitions, links, fixed, clock))
 }

@@ -1,6 +1,5 @@
-//! The coordinators of groups, transactions, share state and schemas (`coordinator`), share
-//! partitions at their leader (`share`), and a broker's membership in its cluster (`cluster`).
+//! The coordinators of groups, transactions, share state and schemas (`coordinator`), and share
+//! partitions at their leader (`share`).
 
-pub mod cluster;
 pub mod coordinator;
 pub mod share;

@@ -25,6 +25,7 @@ impl Target {
         let prefix = match crate_name {
             b"gofka_api" | b"gofka_requests" => "gofka_server::api",
             b"gofka_assembly" => "gofka_server::broker",
+            b"gofka_cluster" => "gofka_server::cluster",
             _ => "gofka_server",
         };
         let mut bytes = [0; _];
@@ -85,6 +86,7 @@ mod tests {
             ("gofka_requests::records::produce", "gofka_server::api::records::produce"),
             ("gofka_api", "gofka_server::api"),
             ("gofka_assembly::join", "gofka_server::broker::join"),
+            ("gofka_cluster::lifecycle", "gofka_server::cluster::lifecycle"),
             ("gofka_server::http", "gofka_server::http"),
         ] {
             assert_eq!(Target::new(module).as_str(), expected);

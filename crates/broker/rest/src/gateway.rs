@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use gofka_assembly::Broker;
-use gofka_coordinators::cluster::internal::Calls;
+use gofka_cluster::internal::Calls;
 use gofka_core::ids::NodeId;
 use gofka_core::time::MonotonicMs;
 use gofka_node::tasks::Tasks;

@@ -1,6 +1,6 @@
 //! Tests what the internal listener allows a holder of a cluster certificate to do.
 
-use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, enrolment};
+use gofka_cluster::internal::{Calls, ClusterSecret, enrolment};
 use gofka_core::ids::Uuid;
 use gofka_node::security::trust::certificates::fingerprint;
 use gofka_node::security::trust::keyring::Keyring;

@@ -19,7 +19,7 @@
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
-use gofka_coordinators::cluster::auto_creation;
+use gofka_cluster::auto_creation;
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, TopicId};

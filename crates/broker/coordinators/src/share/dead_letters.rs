@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use gofka_cluster::auto_creation;
 use gofka_core::config::broker_setting;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Offset, TopicPartition};
@@ -24,7 +25,6 @@ use kafka_protocol::protocol::{Decodable, Request, StrBytes};
 
 use super::read::stored;
 use super::{LedShare, Shares};
-use crate::cluster::auto_creation;
 
 /// Letters in one batch.
 const LETTERS_MAX: usize = 2_000;

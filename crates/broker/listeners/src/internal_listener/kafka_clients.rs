@@ -6,7 +6,7 @@
 
 use std::io::{self, ErrorKind};
 
-use gofka_coordinators::cluster::internal::frame;
+use gofka_cluster::internal::frame;
 use gofka_core::error::ErrorCode;
 use gofka_wire::ApiKey;
 use kafka_protocol::messages::api_versions_response::ApiVersion;

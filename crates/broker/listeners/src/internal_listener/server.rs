@@ -11,15 +11,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_assembly::{Broker, Served, limits};
 use gofka_auth::principal::Principal;
-use gofka_coordinators::cluster::internal::frame::{self, Request};
-use gofka_coordinators::cluster::internal::keys::{
+use gofka_cluster::internal::frame::{self, Request};
+use gofka_cluster::internal::keys::{
     AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
     REGISTRY_QUESTION, REPLICATION_STREAM, REST_TUNNEL,
 };
-use gofka_coordinators::cluster::internal::link::{Link, key_of_peer};
-use gofka_coordinators::cluster::internal::secret::{ClusterSecret, Purpose};
-use gofka_coordinators::cluster::internal::{Deadlines, enrolment};
-use gofka_coordinators::cluster::{disk_report, log_comparison};
+use gofka_cluster::internal::link::{Link, key_of_peer};
+use gofka_cluster::internal::secret::{ClusterSecret, Purpose};
+use gofka_cluster::internal::{Deadlines, enrolment};
+use gofka_cluster::{disk_report, log_comparison};
 use gofka_core::containment::contain_future;
 use gofka_node::clock::{Clock, timer_now};
 use gofka_node::quorum_runtime::QuorumRuntime;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use gofka_assembly::Served;
-use gofka_coordinators::cluster::internal::{Calls, ClusterSecret, Destination, frame};
+use gofka_cluster::internal::{Calls, ClusterSecret, Destination, frame};
 use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
 use gofka_node::clock::Clock;

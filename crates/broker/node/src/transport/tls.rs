@@ -1,6 +1,6 @@
 //! TLS over a socket: the handshake, and records in both directions.
 //!
-//! Called by `net/connection.rs`, and by `cluster/internal/` between members. rustls encrypts and
+//! Called by `net/connection.rs`, and by `gofka-cluster` between members. rustls encrypts and
 //! decrypts the records, and does no socket IO. A connection's reader and writer share the session;
 //! both run on one task, so its lock is never contended.
 

@@ -1,7 +1,7 @@
 //! The replicas on this broker that need a failover, because their log directory is offline or
 //! full, or because they are damaged.
 //!
-//! Partitions and housekeeping report them (`replica_reports`). `cluster/lifecycle.rs` reads them
+//! Partitions and housekeeping report them (`replica_reports`). `gofka-cluster` reads them
 //! here and informs the controller.
 
 use gofka_core::error::ErrorCode;

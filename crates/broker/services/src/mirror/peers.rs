@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_coordinators::cluster::internal::keys::MIRROR;
+use gofka_cluster::internal::keys::MIRROR;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::NodeId;
 use gofka_mirror::api::PartitionReport;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use gofka_coordinators::cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
+use gofka_cluster::internal::keys::{REGISTRY_DELETE, REGISTRY_QUESTION};
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 use gofka_core::topic_name::SCHEMAS;

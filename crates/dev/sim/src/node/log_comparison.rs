@@ -1,4 +1,4 @@
-//! Collects the logs of partitions without a leader, as the broker's `cluster/log_comparison.rs`
+//! Collects the logs of partitions without a leader, as `cluster/src/log_comparison.rs`
 //! does. The summaries and the election are production code.
 
 use std::collections::BTreeMap;

@@ -1,7 +1,7 @@
 //! The token with which a node joins: a secret, and the CAs with which the node verifies the
 //! cluster before it sends the secret.
 //!
-//! Created for `gofka cluster invite`, and read by `cluster/internal/enrolment.rs`.
+//! Created for `gofka cluster invite`, and read by `cluster/src/internal/enrolment.rs`.
 
 use std::fmt;
 use std::path::Path;

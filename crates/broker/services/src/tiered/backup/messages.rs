@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use gofka_coordinators::cluster::internal::keys::BACKUP;
+use gofka_cluster::internal::keys::BACKUP;
 use gofka_core::ids::{LeaderEpoch, NodeId, Offset, TopicId};
 use gofka_core::tiered::{Extent, StoredLog};
 use gofka_tiered::layout::PartitionId;

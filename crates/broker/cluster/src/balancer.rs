@@ -25,7 +25,6 @@ use tokio::sync::Semaphore;
 
 use super::disk_report;
 use super::internal::keys::DISK_REPORT;
-use crate::coordinator::CoordinatorOptions;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a draining node is checked, and a failed request is sent again.
@@ -61,14 +60,20 @@ pub struct Balancer {
 }
 
 impl Balancer {
-    /// The balancer of a broker. It uses the same parts as the broker's coordinators.
-    pub fn new(parts: &CoordinatorOptions, links: Arc<dyn Links>) -> Self {
+    /// The balancer of the broker that has these parts.
+    pub fn new(
+        controller: Controller,
+        partitions: Partitions,
+        links: Arc<dyn Links>,
+        fixed: Arc<StaticConfig>,
+        clock: Clock,
+    ) -> Self {
         Self {
-            controller: parts.controller.clone(),
-            partitions: parts.partitions.clone(),
+            controller,
+            partitions,
             links,
-            fixed: parts.fixed.clone(),
-            clock: parts.clock,
+            fixed,
+            clock,
             absences: Mutex::default(),
             planning: Semaphore::new(1),
         }

@@ -1,7 +1,7 @@
 //! This broker as a member of its cluster: registration, calls to other nodes, certificates, and
 //! the tasks that report to the controller.
 //!
-//! Started by `broker/`, and called by handlers.
+//! Started by `gofka-assembly`, and called by handlers.
 
 pub mod auto_creation;
 pub mod balancer;
