@@ -84,6 +84,8 @@ pub(crate) struct Expected {
 impl Expected {
     /// The file lacks an unknown number of bytes.
     pub(crate) const LONGER: Self = Self { size: Some(u64::MAX), digest: None };
+    /// The file is from before a compaction, whatever it contains.
+    pub(crate) const OTHER: Self = Self { digest: Some(0), ..Self::LONGER };
 
     pub(crate) fn known_size(self) -> Option<u64> {
         self.size.filter(|size| *size != u64::MAX)

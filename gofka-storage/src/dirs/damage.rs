@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use gofka_core::ids::{Offset, TopicId};
+use gofka_core::ids::{Offset, TopicId, TopicPartition};
 use gofka_core::time::TimestampMs;
 
 use super::checkpoints::find;
@@ -106,6 +106,12 @@ impl LogDirs {
     /// Notes that `log` replaces a sole replica of which the start has found neither a directory
     /// nor a recovery point. Unless a disk is new, a crash may just have interrupted its creation.
     pub fn note_missing(&self, log: &Log, now: TimestampMs) {
+        let end = self.journaled_end(log.topic_id, &log.partition);
+        if end > log.log_end_offset() {
+            log.change_damage(|damage| damage.lost_end = Some(end));
+            return self.report_if_shorter(log);
+        }
+
         let is_new = |dir: &Dir| dir.is_new;
         let has_new_disk = self.dirs.iter().any(is_new) && !self.dirs.iter().all(is_new);
         if has_new_disk || self.dirs.iter().all(|dir| dir.keeps_page_cache) {
@@ -119,6 +125,12 @@ impl LogDirs {
                  and may assign offsets again. If a disk is not mounted, mount it and restart. \
                  Otherwise, restore the topic, or reset the offsets of its consumer groups");
         }
+    }
+
+    /// How far a log without a directory had come by the journal; zero if that had no entry of it.
+    pub(super) fn journaled_end(&self, topic_id: TopicId, partition: &TopicPartition) -> Offset {
+        let ends = self.journaled_ends.lock();
+        ends.get(&(topic_id, partition.partition)).copied().unwrap_or_default()
     }
 
     /// Creates an empty log in place of one that had reached `end`.

@@ -15,7 +15,7 @@ use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
 use crate::summary::LogSummary;
 use gofka_core::config::{Durability, TopicConfig};
-use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicPartition};
+use gofka_core::ids::{LeaderEpoch, Offset, TopicId, TopicPartition};
 use gofka_core::time::{MonotonicMs, TimestampMs};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
@@ -93,9 +93,8 @@ impl LogDirs {
         }
         check_unique(&pending)?;
         let mut opened = self.open_all(&pending)?;
-        let mut journaled_ends = HashMap::new();
         for (dir, journal) in unclaimed {
-            journaled_ends.extend(journal.end_offsets());
+            self.journaled_ends.lock().extend(journal.end_offsets());
             keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
         }
         for (_, log) in &opened {
@@ -105,7 +104,7 @@ impl LogDirs {
         for (_, log) in opened.iter().filter(|(_, log)| log.synced_offset() > Offset::ZERO) {
             log.health.note_synced_more();
         }
-        opened.extend(self.replace_missing(&journaled_ends, |partition| {
+        opened.extend(self.replace_missing(|partition| {
             if unwanted.contains(partition) {
                 Claim::Deleted
             } else {
@@ -134,7 +133,6 @@ impl LogDirs {
     /// Creates the logs that had synced records and are expected, but are in no directory.
     fn replace_missing(
         &self,
-        journaled_ends: &HashMap<(TopicId, PartitionIndex), Offset>,
         claim: impl Fn(&TopicPartition) -> Claim,
     ) -> Result<Vec<(TopicPartition, Arc<Log>)>, StorageError> {
         let mut created = Vec::new();
@@ -149,8 +147,7 @@ impl LogDirs {
 
             for (partition, recovery_point) in missing {
                 let Claim::Wanted { topic_id, config, .. } = claim(&partition) else { continue };
-                let journaled = journaled_ends.get(&(topic_id, partition.partition));
-                let end = journaled.map_or(recovery_point, |end| recovery_point.max(*end));
+                let end = recovery_point.max(self.journaled_end(topic_id, &partition));
                 if topic_id == TopicId::NONE || end == Offset::ZERO {
                     continue;
                 }
@@ -187,7 +184,7 @@ impl LogDirs {
         })
     }
 
-    fn report_if_shorter(&self, log: &Log) {
+    pub(super) fn report_if_shorter(&self, log: &Log) {
         if let Some(recovery_point) = log.lost_end() {
             let end = log.log_end_offset();
             self.has_lost_synced_records.store(true, Ordering::Relaxed);

@@ -40,7 +40,7 @@ use crate::summary::{FoundSummaries, SummaryFile};
 pub(crate) use damage::restore_partition_metadata;
 use delete::DeletedDir;
 use gofka_core::config::CordonedDirs;
-use gofka_core::ids::{NodeId, Offset, TopicPartition, Uuid};
+use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 pub use load::Claim;
 pub(crate) use lock::DirLock;
 pub use meta::new_id;
@@ -101,6 +101,8 @@ pub struct LogDirs {
     epoch: AtomicI64,
     /// `load` has found a log that ends before its recovery point.
     has_lost_synced_records: AtomicBool,
+    /// The ends of the logs that `load` has found in a journal, but in no directory.
+    journaled_ends: Mutex<HashMap<(TopicId, PartitionIndex), Offset>>,
     /// `load` has recovered the logs.
     is_loaded: AtomicBool,
     threads: usize,

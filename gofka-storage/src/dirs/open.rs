@@ -105,6 +105,7 @@ impl LogDirs {
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
             has_lost_synced_records: false.into(),
+            journaled_ends: Mutex::default(),
             is_loaded: false.into(),
             threads: options.recovery_threads.max(1),
             logs: RwLock::default(),

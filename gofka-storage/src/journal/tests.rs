@@ -330,3 +330,17 @@ fn a_log_that_has_lost_its_files_knows_its_end_from_the_journal() {
         assert_eq!(log.lost_end(), Some(Offset(4)), "{loses_directory}");
     }
 }
+
+#[test]
+fn the_journal_shows_the_end_of_a_lost_log_that_no_checkpoint_lists() {
+    let root = memory_dir();
+    let dirs = open_dirs(root.path());
+    add(&dirs, &create(&dirs, 0), "a");
+    drop(dirs);
+    fs::remove_dir_all(root.path().join("t-0")).unwrap();
+
+    let dirs = reopen(root.path());
+    let log = dirs.create(&TopicPartition::new("t", 0), TOPIC_ID, settings()).unwrap();
+    dirs.note_missing(&log, NOW);
+    assert_eq!(log.lost_end(), Some(Offset(2)));
+}

@@ -92,27 +92,33 @@ impl FoundFiles<'_> {
         Ok(())
     }
 
-    /// Renames the segments that begin inside a known one. Compaction had merged them, and an older
-    /// copy of the directory has brought them back. An operator may fill damaged offsets that way.
-    pub(super) fn set_aside_merged(
+    /// Finds the segments that begin inside a known one: compaction had merged them, and an older
+    /// copy has brought them back. Beside the whole merged file they are renamed. Otherwise they
+    /// count as damaged, and an accepted loss keeps their records.
+    pub(super) fn distrust_merged(
         &mut self,
         manifest: Option<&Manifest>,
         before: &RecoveryInput,
     ) -> Result<(), StorageError> {
-        let known: Vec<Range<Offset>> = match manifest {
+        let known: Vec<(Range<Offset>, Option<u64>)> = match manifest {
             Some(manifest) if manifest.outline.has_gaps => {
-                let sealed = manifest.sealed.iter().map(|record| record.base..record.end);
-                sealed.filter(|range| manifest.damage.first_in(range.clone()).is_none()).collect()
+                manifest.sealed.iter().map(|one| (one.base..one.end, Some(one.size))).collect()
             }
-            None if self.has_gaps(before) && self.ends_as_listed(before) => {
-                before.listed.windows(2).map(|pair| pair[0].base..pair[1].base).collect()
+            None if self.is_compacted_as_listed(before) => {
+                let pairs = before.listed.windows(2);
+                pairs.map(|pair| (pair[0].base..pair[1].base, pair[0].size)).collect()
             }
             _ => return Ok(()),
         };
 
-        for range in known {
-            let first = self.segments.partition_point(|segment| segment.base <= range.start);
-            let end = self.segments.partition_point(|segment| segment.base < range.end);
+        for (offsets, size) in known {
+            let first = self.segments.partition_point(|segment| segment.base <= offsets.start);
+            let end = self.segments.partition_point(|segment| segment.base < offsets.end);
+            let merged = self.find(offsets.start).ok().map(|index| self.segments[index].size());
+            if merged != size {
+                self.segments[first..end].iter().for_each(|one| one.expect(Expected::OTHER));
+                continue;
+            }
 
             for segment in self.segments.drain(first..end) {
                 let saved = truncated_records::set_aside(&segment, &self.place.dir)?;
@@ -124,12 +130,12 @@ impl FoundFiles<'_> {
         Ok(())
     }
 
-    /// Whether the list is from the last stop, and no program has begun a segment since.
-    fn ends_as_listed(&self, before: &RecoveryInput) -> bool {
+    /// Whether the log is compacted, and no program has begun a segment since the last stop.
+    fn is_compacted_as_listed(&self, before: &RecoveryInput) -> bool {
         let last = self.segments.iter().rfind(|segment| segment.base < before.recovery_point);
         let last_listed = before.listed.last().map(|listed| listed.base);
 
-        before.clean && last.map(|last| last.base) == last_listed
+        before.clean && self.has_gaps(before) && last.map(|last| last.base) == last_listed
     }
 
     /// The stored checksums of the segments' first batches.
@@ -259,6 +265,9 @@ impl FoundFiles<'_> {
     /// Whether the list is older than the log, as after Kafka or an earlier release has used it.
     fn has_unlisted_segment(&self, before: &RecoveryInput) -> bool {
         let Some(first) = before.listed.first() else { return false };
+        if self.is_compacted_as_listed(before) {
+            return false;
+        }
 
         self.segments.iter().any(|segment| {
             (first.base..before.recovery_point).contains(&segment.base)

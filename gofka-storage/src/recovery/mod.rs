@@ -83,7 +83,7 @@ pub(crate) fn load_files(
 
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
     let manifest = found.read_manifest(&before)?;
-    found.set_aside_merged(manifest.as_ref(), &before)?;
+    found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
 

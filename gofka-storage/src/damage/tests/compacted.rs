@@ -277,3 +277,21 @@ fn an_older_copy_over_the_directory_is_reported_and_repaired_completely() {
     replica.repair_from(&[&source]).unwrap();
     assert_eq!(values(&replica), values(&source));
 }
+
+#[test]
+fn an_accepted_loss_keeps_all_segments_of_an_older_copy() {
+    for has_older_manifest in [false, true] {
+        let (replica, older) = with_older_copy();
+        let home = replica.stop();
+        let merged_end = segments(&home)[1].0;
+        copy_back(&older, &home, |name| has_older_manifest || name != names::MANIFEST);
+
+        let replica = Replica::open(Replica::open(home).stop());
+        assert_eq!(replica.verify(), [(0, merged_end)], "{has_older_manifest}");
+
+        replica.accept_loss();
+        let keys: Vec<_> = values(&replica).into_keys().collect();
+        assert_eq!(keys, ["gone", "kept", "other"], "{has_older_manifest}");
+        assert_eq!(Replica::open(replica.stop()).verify(), []);
+    }
+}

@@ -12,9 +12,10 @@ use gofka_core::ids::Offset;
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Clock;
 use gofka_node::log;
-use gofka_storage::{Journal, Log};
+use gofka_storage::{Journal, Log, LogDirs};
 use parking_lot::{Condvar, Mutex};
 
+use super::housekeeping::RECOVERY_POINT_INTERVAL;
 use super::journal_fill::FillLimit;
 use super::shared_sync;
 
@@ -40,6 +41,9 @@ pub(super) trait Journaled: Send + Sync + 'static {
 /// The queue of the journal, and its threads.
 #[derive(Debug)]
 pub(super) struct JournalThreads<P> {
+    dirs: Arc<LogDirs>,
+    /// The number of the directory in `dirs`.
+    dir: usize,
     journal: Arc<Journal>,
     /// For each of the journal's two files; 0 turns the journal off.
     file_bytes_max: u64,
@@ -92,7 +96,7 @@ impl Activity {
 }
 
 impl<P: Journaled> JournalThreads<P> {
-    pub(super) fn new(journal: Arc<Journal>, bytes_max: u64, clock: Clock) -> Arc<Self> {
+    pub(super) fn new(dirs: Arc<LogDirs>, dir: usize, bytes_max: u64, clock: Clock) -> Arc<Self> {
         let (partitions, activity, clearing, threads) = Default::default();
         let state =
             Mutex::new(State { partitions, activity, clearing, threads, is_stopping: false });
@@ -100,7 +104,9 @@ impl<P: Journaled> JournalThreads<P> {
         let file_bytes_max = bytes_max / 2;
         let fill_limit = Mutex::new(FillLimit::new(file_bytes_max));
         Arc::new(Self {
-            journal,
+            journal: dirs.journal(dir),
+            dirs,
+            dir,
             file_bytes_max,
             fill_limit,
             clock,
@@ -183,6 +189,7 @@ impl<P: Journaled> JournalThreads<P> {
     fn clear(&self) {
         // `None` while the journal has no files.
         let mut next_trim: Option<MonotonicMs> = None;
+        let mut last_clear = self.clock.monotonic();
         loop {
             let mut state = self.state.lock();
             let is_before =
@@ -215,6 +222,13 @@ impl<P: Journaled> JournalThreads<P> {
                 let has_files = self.journal.trim().unwrap_or_else(|error| error.is_transient());
                 next_trim = has_files.then(|| now.after(TRIM_INTERVAL));
             }
+
+            // Only the discarded entries showed how far the logs have come. After a failure,
+            // housekeeping tries again and logs the error.
+            if now.since(last_clear) >= RECOVERY_POINT_INTERVAL {
+                let _retried = self.dirs.checkpoint_recovery_points(self.dir);
+            }
+            last_clear = now;
         }
     }
 

@@ -121,8 +121,8 @@ impl Partitions {
         let look_ms = look.and_then(|look| look.trim().parse().ok()).unwrap_or(-1);
         let threads = options.settings.sync_threads;
         let flusher = |(dir, in_rounds)| {
-            let (journal, bytes) = (options.dirs.journal(dir), options.settings.journal_bytes);
-            let journal = JournalThreads::new(journal, bytes, options.clock);
+            let bytes = options.settings.journal_bytes;
+            let journal = JournalThreads::new(options.dirs.clone(), dir, bytes, options.clock);
             Flusher::new(threads, in_rounds, journal, options.clock)
         };
         let flushers = options.dirs.can_sync_together().into_iter().enumerate();

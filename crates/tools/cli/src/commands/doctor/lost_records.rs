@@ -42,8 +42,8 @@ fn advice(replica: &DamagedReplica) -> String {
 
     format!(
         "the repair has failed: {error}. Start any offline replica, or stop this node and copy the \
-         segment back from a backup. A copy from before a compaction counts only after \
-         accept-loss, which keeps its records. Only then, or if nothing has the records, run: \
-         gofka partition accept-loss --topic={topic} -p {partition}"
+         segments with these offsets back from a backup. A copy from before a compaction counts \
+         only after accept-loss, which keeps its records. Only then, or if nothing has the \
+         records, run: gofka partition accept-loss --topic={topic} -p {partition}"
     )
 }
