@@ -257,6 +257,8 @@ fn the_owner_gets_a_result_or_an_error_from_a_listener_that_admits_nobody() {
         assert!(found.contains(row), "{row}: {found}");
     }
 
-    let said = node.shell.run("apply - --prune --dry-run", "topics: [orders]").complaint;
-    assert!(said.contains("--prune removes all users"), "{said}");
+    for (user, warns) in [("{name: ann}", true), ("{name: root, admin: true}", false)] {
+        let done = node.shell.run("apply - --prune --dry-run", &format!("users: [{user}]"));
+        assert_eq!(done.complaint.contains("--prune leaves no administrator"), warns, "{done:?}");
+    }
 }

@@ -93,9 +93,9 @@ pub(super) fn explain(
             let mut reason = ruling.to_string();
 
             let describe = policy.rule_on(caller, Operation::Describe, resource, &query.name);
-            let looks_up_topic = resource == ResourceType::Topic
-                && matches!(operation, Operation::Read | Operation::Write);
-            if ruling.is_allowed() && looks_up_topic && !describe.is_allowed() {
+            // Metadata and FindCoordinator come before any read or write.
+            let needs_describe = matches!(operation, Operation::Read | Operation::Write);
+            if ruling.is_allowed() && needs_describe && !describe.is_allowed() {
                 reason = format!("{reason}; but clients also need Describe, denied by: {describe}");
             }
             (ruling.is_allowed(), reason)

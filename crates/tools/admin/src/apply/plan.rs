@@ -158,10 +158,14 @@ impl<'a> Plan<'a> {
         let mut found = warnings::about_topics(client, self.file, new, grown)?;
         found.extend(warnings::about_acls(client, self.file));
 
-        let removes_all_users = self.metadata.pruned.has_users() && self.file.users.is_empty();
-        if removes_all_users && security::is_closed(client.any()) {
-            let why = "--prune removes all users of a cluster whose listener is closed, so only \
-                       the nodes' owners can administer it afterwards; keep one in the file";
+        // Any other caller keeps its own permissions.
+        let is_pruned_by_owner = self.metadata.pruned.has_users() && self.context.caller.is_none();
+        if is_pruned_by_owner
+            && !warnings::has_administrator(self.file)
+            && security::is_closed(client.any())
+        {
+            let why = "--prune leaves no administrator in a cluster whose listener is closed, so \
+                       only the nodes' owners can change it afterwards; keep one in the file";
             found.push(why.to_owned());
         }
         Ok(found)

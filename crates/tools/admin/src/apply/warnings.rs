@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use gofka_auth::authorizer::{Operation, Permission, ResourceType};
 use gofka_client::blocking::Client;
 
 use super::difference::Entry;
@@ -86,6 +87,17 @@ fn future_values(client: &mut Client, topics: &[&Topic], name: &str) -> Result<V
         Ok(())
     })?;
     Ok(values)
+}
+
+/// Whether `file` lets any principal alter the cluster.
+pub(super) fn has_administrator(file: &ClusterFile) -> bool {
+    let has_acl = file.acls.iter().flat_map(|entry| &entry.acls).any(|acl| {
+        acl.resource_type == ResourceType::Cluster
+            && acl.permission == Permission::Allow
+            && matches!(acl.operation, Operation::All | Operation::Alter)
+    });
+
+    has_acl || file.users.iter().any(|user| user.permissions.admin)
 }
 
 pub(super) fn about_acls(client: &mut Client, file: &ClusterFile) -> Vec<String> {

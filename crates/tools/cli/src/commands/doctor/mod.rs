@@ -252,7 +252,7 @@ fn check_replicas(client: &mut Client, findings: &mut Findings) -> Result<()> {
         }
         None if access::may_miss_topics(client.any()) => {
             let detail = "only the topics that this client may describe were checked; run the \
-                          command as an administrator, or on a node as its owner";
+                          command as an administrator, or on a node with -b localhost:PORT";
             findings.warn("partitions", detail);
         }
         None => {
