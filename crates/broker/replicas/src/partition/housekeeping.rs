@@ -26,7 +26,7 @@ const DAMAGE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often recovery points are written where they have moved: what was written since is read
 /// whole by a start after a crash.
-pub(super) const RECOVERY_POINT_INTERVAL: Duration = Duration::from_secs(5);
+const RECOVERY_POINT_INTERVAL: Duration = Duration::from_secs(5);
 /// How often deleted folders are looked for whose delay is over.
 const PURGE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often what is in memory is compared once more before it is given to a client: what others

@@ -15,7 +15,6 @@ use gofka_node::log;
 use gofka_storage::{Journal, Log, LogDirs};
 use parking_lot::{Condvar, Mutex};
 
-use super::housekeeping::RECOVERY_POINT_INTERVAL;
 use super::journal_fill::FillLimit;
 use super::shared_sync;
 
@@ -25,6 +24,8 @@ const CLEAR_DELAY: Duration = Duration::from_secs(1);
 const BUSY_REQUESTS: u32 = 30;
 /// A record leaves the journal's files within two such intervals after its commit.
 const TRIM_INTERVAL: Duration = Duration::from_secs(15);
+/// Once entries of this age are discarded, the recovery points are written at once.
+const CHECKPOINT_AGE: Duration = Duration::from_secs(5);
 
 /// What the threads need of a partition.
 pub(super) trait Journaled: Send + Sync + 'static {
@@ -225,7 +226,7 @@ impl<P: Journaled> JournalThreads<P> {
 
             // Only the discarded entries showed how far the logs have come. After a failure,
             // housekeeping tries again and logs the error.
-            if now.since(last_clear) >= RECOVERY_POINT_INTERVAL {
+            if now.since(last_clear) >= CHECKPOINT_AGE {
                 let _retried = self.dirs.checkpoint_recovery_points(self.dir);
             }
             last_clear = now;
