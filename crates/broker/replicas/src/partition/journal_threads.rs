@@ -4,7 +4,7 @@
 //! round accumulates. A second thread clears the journal, which syncs the segments, and trims it.
 //! Neither starts before the directory has been busy.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -42,7 +42,8 @@ pub(super) trait Journaled: Send + Sync + 'static {
 /// The queue of the journal, and its threads.
 #[derive(Debug)]
 pub(super) struct JournalThreads<P> {
-    dirs: Arc<LogDirs>,
+    /// Weak, because a partition that outlives the broker must not keep the directories locked.
+    dirs: Weak<LogDirs>,
     /// The number of the directory in `dirs`.
     dir: usize,
     journal: Arc<Journal>,
@@ -97,7 +98,7 @@ impl Activity {
 }
 
 impl<P: Journaled> JournalThreads<P> {
-    pub(super) fn new(dirs: Arc<LogDirs>, dir: usize, bytes_max: u64, clock: Clock) -> Arc<Self> {
+    pub(super) fn new(dirs: &Arc<LogDirs>, dir: usize, bytes_max: u64, clock: Clock) -> Arc<Self> {
         let (partitions, activity, clearing, threads) = Default::default();
         let state =
             Mutex::new(State { partitions, activity, clearing, threads, is_stopping: false });
@@ -106,7 +107,7 @@ impl<P: Journaled> JournalThreads<P> {
         let fill_limit = Mutex::new(FillLimit::new(file_bytes_max));
         Arc::new(Self {
             journal: dirs.journal(dir),
-            dirs,
+            dirs: Arc::downgrade(dirs),
             dir,
             file_bytes_max,
             fill_limit,
@@ -226,8 +227,10 @@ impl<P: Journaled> JournalThreads<P> {
 
             // Only the discarded entries showed how far the logs have come. After a failure,
             // housekeeping tries again and logs the error.
-            if now.since(last_clear) >= CHECKPOINT_AGE {
-                let _retried = self.dirs.checkpoint_recovery_points(self.dir);
+            if now.since(last_clear) >= CHECKPOINT_AGE
+                && let Some(dirs) = self.dirs.upgrade()
+            {
+                let _retried = dirs.checkpoint_recovery_points(self.dir);
             }
             last_clear = now;
         }

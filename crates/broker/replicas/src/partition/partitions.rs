@@ -122,7 +122,7 @@ impl Partitions {
         let threads = options.settings.sync_threads;
         let flusher = |(dir, in_rounds)| {
             let bytes = options.settings.journal_bytes;
-            let journal = JournalThreads::new(options.dirs.clone(), dir, bytes, options.clock);
+            let journal = JournalThreads::new(&options.dirs, dir, bytes, options.clock);
             Flusher::new(threads, in_rounds, journal, options.clock)
         };
         let flushers = options.dirs.can_sync_together().into_iter().enumerate();
