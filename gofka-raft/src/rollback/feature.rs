@@ -17,6 +17,17 @@ use crate::requests::RaiseRecoveryFeature;
 /// Before a controller that is down, or runs an earlier release, is asked again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
+/// How long a member waits for a leader that has gone back to metadata without the feature.
+const WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// Waits until the leader has finalized the feature. It never does beside an earlier release.
+pub(crate) async fn wait_until_finalized(node: &Node) {
+    let mut images = node.images.clone();
+    let finalized = images.wait_for(|image| image.compares_logs());
+
+    drop(tokio::time::timeout(WAIT_MAX, finalized).await);
+}
+
 /// Runs until the feature is finalized. Returns `None` if raft stops first.
 pub(crate) async fn finalize(node: Arc<Node>, proposer: Arc<Proposer>) -> Option<()> {
     let (mut images, mut metrics) = (node.images.clone(), node.raft.server_metrics());
