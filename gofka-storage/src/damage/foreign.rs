@@ -39,8 +39,10 @@ impl FirstBatches<'_> {
             return None;
         }
 
-        if let Ok(index) = self.listed.binary_search_by_key(&base, |segment| segment.base) {
-            return self.listed[index].first_crc;
+        if let Ok(index) = self.listed.binary_search_by_key(&base, |segment| segment.base)
+            && let Some(crc) = self.listed[index].first_crc
+        {
+            return Some(crc);
         }
 
         let manifest = self.manifest.filter(|manifest| base < manifest.synced)?;

@@ -9,7 +9,7 @@ use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
 use crate::journal;
-use crate::manifest::{ListedLogs, ListedSegment, NewLogs, NewSegment};
+use crate::manifest::{ListedLogs, ListedSegment, NewLogs, NewSegment, limit_listed};
 use crate::names;
 use crate::recovery::RecoveryInput;
 use gofka_core::ids::{Offset, TopicId, TopicPartition};
@@ -102,7 +102,7 @@ impl Notes {
         }
     }
 
-    /// Takes the listed segments of a log that begin below its recovery point.
+    /// Takes the listed segments of a log up to its recovery point.
     pub(super) fn take_listed(
         &mut self,
         partition: &TopicPartition,
@@ -111,7 +111,7 @@ impl Notes {
         let point = offset_in(&self.recovery_points, partition).unwrap_or(Offset::ZERO);
 
         let mut listed = self.listed.remove(&(topic_id, partition.partition)).unwrap_or_default();
-        listed.retain(|segment| segment.base < point);
+        limit_listed(&mut listed, point);
         listed
     }
 

@@ -11,4 +11,4 @@ mod store;
 
 pub(crate) use file::{Manifest, ManifestState};
 pub(crate) use new_segments::{NewLogs, NewSegment, NewSegments};
-pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList};
+pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList, limit_listed};

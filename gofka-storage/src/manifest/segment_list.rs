@@ -43,6 +43,17 @@ pub(crate) struct SegmentList {
     stored: Option<u64>,
 }
 
+/// Leaves what the `recovery_point` covers. Of a segment that begins there, that is only its offset.
+pub(crate) fn limit_listed(listed: &mut Vec<ListedSegment>, recovery_point: Offset) {
+    listed.retain(|segment| segment.base <= recovery_point);
+
+    match &mut listed[..] {
+        [only] if only.base == recovery_point => listed.clear(),
+        [.., last] if last.base == recovery_point => (last.first_crc, last.size) = (None, None),
+        _ => {}
+    }
+}
+
 impl SegmentList {
     /// The list in the log directory `root`; empty if it is missing or corrupt.
     pub(crate) fn read(&mut self, root: &Path) -> Result<ListedLogs, StorageError> {
@@ -101,7 +112,8 @@ fn hash(bytes: &[u8]) -> u64 {
 }
 
 impl Log {
-    /// The segments that have offsets from the log start offset up to `end`.
+    /// The segments that have offsets from the log start offset up to `end`, and the one that begins
+    /// at `end`, which shows where the last of them ends.
     pub(crate) fn listed_segments(&self, end: Offset) -> Vec<ListedSegment> {
         let start = self.log_start_offset();
         let segments = self.segments.read();
@@ -109,10 +121,6 @@ impl Log {
 
         let mut listed = Vec::new();
         for (index, segment) in segments.iter().enumerate().skip(first) {
-            if segment.base >= end {
-                break;
-            }
-
             let size = segment.expected.lock().size.unwrap_or_else(|| segment.size());
             listed.push(ListedSegment {
                 base: segment.base,
@@ -120,6 +128,8 @@ impl Log {
                 size: (index + 1 < segments.len()).then_some(size),
             });
         }
+
+        limit_listed(&mut listed, end);
         listed
     }
 }

@@ -48,13 +48,25 @@ impl FoundFiles<'_> {
         let listed_end = if before.clean { Offset(i64::MAX) } else { before.recovery_point };
         let unlisted = manifest.outline.sealed_end.plus(1)..listed_end;
         let has_rolled = self.segments.iter().any(|segment| unlisted.contains(&segment.base));
-        if has_rolled || listed_bases(&manifest).any(|base| self.is_inside_a_segment(base)) {
+        if has_rolled
+            || self.differs_from_list_at(manifest.outline.sealed_end, before)
+            || listed_bases(&manifest).any(|base| self.is_inside_a_segment(base))
+        {
             tracing::warn!(dir = %self.place.dir.display(),
                 "the manifest is older than the log's segments; rebuilding it from them");
             return Ok(None);
         }
 
         Ok(Some(manifest))
+    }
+
+    /// Whether the list has sealed the offset `base`, and no segment of the listed size begins there.
+    fn differs_from_list_at(&self, base: Offset, before: &RecoveryInput) -> bool {
+        let is_sealed = before.listed.last().is_some_and(|last| last.base > base);
+        let listed = before.listed.iter().find(|listed| listed.base == base);
+        let found = self.find(base).ok().map(|index| self.segments[index].size());
+
+        is_sealed && (found.is_none() || listed.and_then(|listed| listed.size) != found)
     }
 
     /// The log start offset by `manifest`. An operator can undo retention by renaming the
@@ -121,21 +133,23 @@ impl FoundFiles<'_> {
             }
 
             for segment in self.segments.drain(first..end) {
-                let saved = truncated_records::set_aside(&segment, &self.place.dir)?;
-                tracing::error!(partition = %self.place.partition, file = %saved.display(),
-                    "a segment file from before a compaction was put back, and would revive \
-                     deleted records. It was renamed");
+                let problem = "is from before a compaction, and would revive deleted records";
+                set_aside(self.place, &segment, problem)?;
             }
         }
         Ok(())
     }
 
-    /// Whether the log is compacted, and no program has begun a segment since the last stop.
+    /// Whether the log is compacted, and no other program has begun a segment since the list was
+    /// written.
+    ///
+    /// After a crash, the list can lack the last seconds of compaction. That counts as damage too,
+    /// because nothing else tells it from lost or older segments once the manifest is gone.
     fn is_compacted_as_listed(&self, before: &RecoveryInput) -> bool {
         let last = self.segments.iter().rfind(|segment| segment.base < before.recovery_point);
         let last_listed = before.listed.last().map(|listed| listed.base);
 
-        before.clean && self.has_gaps(before) && last.map(|last| last.base) == last_listed
+        self.has_gaps(before) && last.map(|last| last.base) <= last_listed
     }
 
     /// The stored checksums of the segments' first batches.
@@ -144,7 +158,7 @@ impl FoundFiles<'_> {
         manifest: Option<&'a Manifest>,
         before: &RecoveryInput<'a>,
     ) -> FirstBatches<'a> {
-        let is_current = before.clean && !self.has_unlisted_segment(before);
+        let is_current = before.clean && !self.is_list_outdated(before);
         let may_be_rewritten = manifest.is_none() && self.has_gaps(before) && !is_current;
         let unchanged_from = match self.segments.last() {
             Some(last) if may_be_rewritten => last.base,
@@ -181,11 +195,9 @@ impl FoundFiles<'_> {
                 continue;
             }
 
-            let saved = truncated_records::set_aside(&segment, &self.place.dir)?;
-            tracing::error!(partition = %self.place.partition, file = %saved.display(),
-                "a segment file has other records than this partition wrote, probably because it \
-                 was copied from another partition. It was renamed, and the segment counts as \
-                 missing");
+            let problem = "has other records than this partition wrote, probably because it was \
+                           copied from another partition, so the segment counts as missing";
+            set_aside(self.place, &segment, problem)?;
             self.segments.remove(index);
             if is_last {
                 lost_last = lost_last.or(Some(segment.base));
@@ -224,15 +236,18 @@ impl FoundFiles<'_> {
         let Some(first) = self.segments.first().map(|first| first.base) else { return Ok(()) };
         let last = self.segments.last().map_or(first, |last| last.base);
         self.warn_if_unknown(before);
-        if self.has_unlisted_segment(before) {
+        if self.is_list_outdated(before) {
             return Ok(());
         }
 
+        // Missing segments leave no trace in a compacted log.
+        let is_exact = before.clean || self.is_compacted_as_listed(before);
         for (index, listed) in before.listed.iter().enumerate() {
             let base = listed.base;
             let end = before.listed.get(index + 1).map_or(last, |next| next.base);
-            // Before a crash, compaction may have merged segments, and retention removed them.
-            let should_exist = before.clean || (base < first && !self.may_have_expired(base));
+            // Before a crash, retention may have removed segments.
+            let should_exist =
+                if base < first { before.clean || !self.may_have_expired(base) } else { is_exact };
 
             if !should_exist || base >= last || end <= before.start {
                 continue;
@@ -241,7 +256,14 @@ impl FoundFiles<'_> {
             if let Ok(found) = self.find(base) {
                 let segment = &self.segments[found];
                 let size = listed.size.filter(|size| *size != segment.size());
-                segment.expect(Expected { size, digest: None });
+                let is_rewritten = self.has_gaps(before)
+                    && !before.clean
+                    && listed.first_crc.is_some_and(|crc| segment.begins_with_other_than(crc));
+                segment.expect(if is_rewritten {
+                    Expected::OTHER
+                } else {
+                    Expected { size, digest: None }
+                });
             } else if listed.size != Some(0) && !self.is_inside_a_segment(base) {
                 self.find_or_replace(base)?.expect(Expected::LONGER);
             }
@@ -263,7 +285,7 @@ impl FoundFiles<'_> {
     }
 
     /// Whether the list is older than the log, as after Kafka or an earlier release has used it.
-    fn has_unlisted_segment(&self, before: &RecoveryInput) -> bool {
+    fn is_list_outdated(&self, before: &RecoveryInput) -> bool {
         let Some(first) = before.listed.first() else { return false };
         if self.is_compacted_as_listed(before) {
             return false;
@@ -354,6 +376,14 @@ impl FoundFiles<'_> {
 
         Ok(Arc::clone(&self.segments[index]))
     }
+}
+
+fn set_aside(place: &LogLocation, segment: &Segment, problem: &str) -> Result<(), StorageError> {
+    let saved = truncated_records::set_aside(segment, &place.dir)?;
+
+    tracing::error!(partition = %place.partition, file = %saved.display(),
+        "a segment file {problem}. It was renamed");
+    Ok(())
 }
 
 fn listed_bases(manifest: &Manifest) -> impl Iterator<Item = Offset> {

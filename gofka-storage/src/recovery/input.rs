@@ -19,7 +19,7 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) expects_manifest: bool,
     /// Everything below was on the disk.
     pub(crate) recovery_point: Offset,
-    /// Its segments below that offset, by the list of its log directory.
+    /// Its segments up to that offset, by the list of its log directory.
     pub(crate) listed: &'a [ListedSegment],
     /// Its segments from that offset on, oldest entry first.
     pub(crate) new_segments: &'a [NewSegment],

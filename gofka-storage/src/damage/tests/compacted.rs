@@ -267,22 +267,68 @@ fn merged_segments_that_are_put_back_revive_no_key() {
 
 #[test]
 fn an_older_copy_over_the_directory_is_reported_and_repaired_completely() {
-    let ((replica, older), (source, _)) = (with_older_copy(), with_older_copy());
-    let home = replica.stop();
-    copy_back(&older, &home, |_| true);
+    for end in [Replica::stop, Replica::kill] {
+        let ((replica, older), (source, _)) = (with_older_copy(), with_older_copy());
+        let home = end(replica);
+        copy_back(&older, &home, |_| true);
+
+        let replica = Replica::open(home);
+        assert!(replica.batches().is_err());
+        replica.log.recopy_segments(Recopy::Unverified);
+        replica.repair_from(&[&source]).unwrap();
+        assert_eq!(values(&replica), values(&source));
+    }
+}
+
+#[test]
+fn an_older_copy_is_found_before_an_empty_active_segment() {
+    for end in [Replica::stop, Replica::kill] {
+        let (replica, older) = with_older_copy();
+        replica.log.roll().unwrap();
+        clean(&replica, 20);
+        let home = end(replica);
+        assert_eq!(segments(&home).len(), 2);
+        copy_back(&older, &home, |_| true);
+
+        assert!(Replica::open(home).batches().is_err());
+    }
+}
+
+#[test]
+fn a_lost_manifest_is_no_damage_if_the_list_has_the_last_compaction() {
+    for end in [Replica::stop, Replica::kill] {
+        let (replica, _) = with_older_copy();
+        let expected = values(&replica);
+        let home = end(replica);
+        fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+
+        let replica = Replica::open(home);
+        assert_eq!(replica.verify(), []);
+        assert_eq!(values(&replica), expected);
+    }
+}
+
+#[test]
+fn a_compaction_that_no_list_or_manifest_has_keeps_its_records_when_the_loss_is_accepted() {
+    let replica = Replica::open(with_tombstone().stop());
+    assert!(compact(&replica, 0));
+    let expected = values(&replica);
+    let Replica { dirs, log, home } = replica;
+    drop((dirs, log));
+    fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
 
     let replica = Replica::open(home);
-    assert!(replica.batches().is_err());
-    replica.log.recopy_segments(Recopy::Unverified);
-    replica.repair_from(&[&source]).unwrap();
-    assert_eq!(values(&replica), values(&source));
+    assert_ne!(replica.damaged(), []);
+    replica.accept_loss();
+    assert_eq!(values(&replica), expected);
 }
 
 #[test]
 fn an_accepted_loss_keeps_all_segments_of_an_older_copy() {
-    for has_older_manifest in [false, true] {
+    let ends = [Replica::stop, Replica::kill];
+    for (end, has_older_manifest) in ends.into_iter().flat_map(|end| [(end, false), (end, true)]) {
         let (replica, older) = with_older_copy();
-        let home = replica.stop();
+        let home = end(replica);
         let merged_end = segments(&home)[1].0;
         copy_back(&older, &home, |name| has_older_manifest || name != names::MANIFEST);
 

@@ -34,26 +34,37 @@ fn first_segments_are_missed() {
 }
 
 #[test]
-fn a_compacted_segment_is_missed_after_a_stop_and_doubted_after_a_kill() {
-    let home = with_segments(compacted()).stop();
-    remove_with_manifest(&home, 10..20);
-    assert_eq!(Replica::open(home).damaged(), [(10, 20)]);
-
-    // No registration says that the last process wrote manifests.
-    let home = with_segments(compacted()).kill();
-    remove_with_manifest(&home, 10..20);
-    assert!(Replica::open(home).log.needs_comparison());
+fn a_compacted_segment_is_missed() {
+    for end in [Replica::stop, Replica::kill] {
+        let home = end(with_segments(compacted()));
+        remove_with_manifest(&home, 10..20);
+        assert_eq!(Replica::open(home).damaged(), [(10, 20)]);
+    }
 }
 
 #[test]
-fn a_compacted_segment_that_is_cut_between_two_batches_is_found_after_a_stop() {
-    let home = with_segments(compacted()).stop();
-    remove_with_manifest(&home, 0..0);
-    let (_, path) = &segments(&home)[1];
-    let bytes = fs::read(path).unwrap();
-    fs::write(path, &bytes[..bytes.len() / 2]).unwrap();
+fn a_compacted_segment_that_is_cut_between_two_batches_is_found() {
+    for end in [Replica::stop, Replica::kill] {
+        let home = end(with_segments(compacted()));
+        remove_with_manifest(&home, 0..0);
+        let (_, path) = &segments(&home)[1];
+        let bytes = fs::read(path).unwrap();
+        fs::write(path, &bytes[..bytes.len() / 2]).unwrap();
 
-    assert_eq!(Replica::open(home).damaged(), [(15, 20)]);
+        assert_eq!(Replica::open(home).damaged(), [(15, 20)]);
+    }
+}
+
+#[test]
+fn a_compacted_segment_of_another_partition_with_the_same_size_is_found() {
+    for end in [Replica::stop, Replica::kill] {
+        let other = foreign::with_records(compacted(), "w", 35).stop();
+        let home = end(with_segments(compacted()));
+        remove_with_manifest(&home, 0..0);
+        fs::copy(&segments(&other)[1].1, &segments(&home)[1].1).unwrap();
+
+        assert_eq!(Replica::open(home).verify(), [(10, 20)]);
+    }
 }
 
 #[test]
