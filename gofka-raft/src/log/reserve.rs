@@ -1,11 +1,11 @@
 //! Space kept free for the metadata log, so that a full disk neither ends raft nor keeps topics
 //! from being deleted.
 //!
-//! A file reserves the space. It is deleted for the first write that finds the disk full, and
-//! created again once there is free space.
+//! A file reserves the space. Each write that finds the disk full frees only what it needs, because
+//! the program that has filled the disk takes the rest. The file grows again once there is space.
 
 use std::fs::{self, File};
-use std::io::{self, Write as _};
+use std::io::{self, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
 
 use gofka_storage::error::is_full;
@@ -13,48 +13,67 @@ use gofka_storage::error::is_full;
 use super::durable::private_file;
 
 const RESERVE_BYTES: u64 = 4 << 20;
+const FIRST_STEP_BYTES: u64 = 16 << 10;
 const RESERVE: &str = "reserve";
 
-/// Runs `write`; when the disk is full, once more without the reserve.
+/// Runs `write`. While the disk is full, frees a growing part of the reserve and runs it again.
 pub(super) fn give_way<T>(dir: &Path, mut write: impl FnMut() -> io::Result<T>) -> io::Result<T> {
-    let remove = || fs::remove_file(dir.join(RESERVE));
-    match write() {
-        Err(error) if is_full(&error) && remove().is_ok() => {
-            tracing::error!(
-                "the disk of the metadata log is full, so the log is using its reserved space"
-            );
-            write()
+    let mut step = FIRST_STEP_BYTES;
+    loop {
+        match write() {
+            Err(error) if is_full(&error) && shrink(dir, step).is_ok() => step *= 2,
+            other => return other,
         }
-        other => other,
     }
+}
+
+/// Frees up to `bytes` of the reserve. Fails if none is left.
+fn shrink(dir: &Path, bytes: u64) -> io::Result<()> {
+    let path = dir.join(RESERVE);
+    let file = File::options().write(true).open(&path)?;
+    let held = file.metadata()?.len();
+    if held >= RESERVE_BYTES {
+        tracing::error!(
+            "the disk of the metadata log is full, so the log is using its reserved space"
+        );
+    }
+
+    // The write may lack an inode, too.
+    if held <= bytes { fs::remove_file(path) } else { file.set_len(held - bytes) }
 }
 
 /// Reserves the space unless it is reserved; false if the disk has too little left.
 pub(super) fn keep(dir: &Path) -> bool {
     let path = dir.join(RESERVE);
-    // A crash may have left a part of one.
-    if fs::metadata(&path).is_ok_and(|file| file.len() >= RESERVE_BYTES) {
+    let held = fs::metadata(&path).map_or(0, |file| file.len());
+    if held >= RESERVE_BYTES {
         return true;
     }
-    let kept = private_file().truncate(true).open(&path);
-    let Err(error) = kept.and_then(|file| take_space(&file, allocate)) else { return true };
+
+    let opened = private_file().truncate(false).open(&path);
+    let Err(error) = opened.and_then(|file| take_space(&file, held, allocate)) else { return true };
     tracing::warn!(%error, "failed to reserve disk space for the metadata log");
-    if let Err(error) = fs::remove_file(&path)
-        && error.kind() != io::ErrorKind::NotFound
-    {
-        tracing::warn!(%error, "failed to remove the incomplete reserve file of the metadata log");
-    }
+
     // Other errors say nothing about the free space.
     !is_full(&error)
 }
 
-/// Reserves the space in `file` with `allocate`, or by writing it if the file system cannot
-/// preallocate (ext3, NFS before 4.2, 9p and others).
-fn take_space(file: &File, allocate: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
-    match allocate(file) {
-        Err(error) if !is_full(&error) => write_out(file),
+/// Extends `file` from `held` bytes to the whole reserve, with `allocate`, or by writing if the
+/// file system cannot preallocate (ext3, NFS before 4.2, 9p and others). A failure takes nothing.
+fn take_space(
+    file: &File,
+    held: u64,
+    allocate: impl FnOnce(&File) -> io::Result<()>,
+) -> io::Result<()> {
+    let taken = match allocate(file) {
+        Err(error) if !is_full(&error) => write_out(file, held),
         taken => taken,
+    };
+
+    if taken.is_err() {
+        file.set_len(held)?;
     }
+    taken
 }
 
 fn allocate(file: &File) -> io::Result<()> {
@@ -62,11 +81,13 @@ fn allocate(file: &File) -> io::Result<()> {
     rustix::fs::fallocate(file, flags, 0, RESERVE_BYTES).map_err(io::Error::from)
 }
 
-/// Fills `file` with bytes that no file system can store in less space.
-fn write_out(mut file: &File) -> io::Result<()> {
-    let mut chunk = vec![0; 64 << 10];
-    let mut state = RESERVE_BYTES;
-    for _ in 0..RESERVE_BYTES / chunk.len() as u64 {
+/// Fills `file` after `held` with bytes that no file system can store in less space.
+fn write_out(mut file: &File, held: u64) -> io::Result<()> {
+    file.seek(SeekFrom::Start(held))?;
+
+    let mut chunk = vec![0; 16 << 10];
+    let mut state = RESERVE_BYTES + held;
+    for _ in 0..(RESERVE_BYTES - held).div_ceil(chunk.len() as u64) {
         for word in chunk.chunks_exact_mut(8) {
             // Marsaglia's xorshift.
             state ^= state << 13;
@@ -85,20 +106,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_gets_the_reserve_once() {
+    fn a_write_on_a_full_disk_gets_only_the_space_that_it_needs() {
         let dir = tempfile::tempdir().unwrap();
+        let held = || fs::metadata(dir.path().join(RESERVE)).map_or(0, |file| file.len());
+        let write = |bytes: u64| {
+            let before = held();
+            give_way(dir.path(), || {
+                if before - held() < bytes { Err(io::ErrorKind::StorageFull.into()) } else { Ok(()) }
+            })
+        };
         assert!(keep(dir.path()));
-        let full = || io::Error::from(io::ErrorKind::StorageFull);
-        let mut tries = 0;
-        let written = give_way(dir.path(), || {
-            tries += 1;
-            if tries == 1 { Err(full()) } else { Ok(tries) }
-        });
-        assert_eq!(written.unwrap(), 2);
+
+        for _ in 0..100 {
+            write(4096).unwrap();
+        }
+        assert_eq!(held(), RESERVE_BYTES - 100 * FIRST_STEP_BYTES);
+        write(1 << 20).unwrap();
+
+        assert_eq!(write(RESERVE_BYTES).unwrap_err().kind(), io::ErrorKind::StorageFull);
         assert!(!dir.path().join(RESERVE).exists());
-        let refused = give_way(dir.path(), || Err::<(), _>(full()));
-        assert_eq!(refused.unwrap_err().kind(), io::ErrorKind::StorageFull);
         assert!(keep(dir.path()));
+        assert_eq!(held(), RESERVE_BYTES);
     }
 
     #[test]
@@ -108,15 +136,18 @@ mod tests {
 
         for refusal in [Errno::OPNOTSUPP, Errno::NOSYS, Errno::INVAL, Errno::PERM] {
             let file = tempfile::tempfile().unwrap();
-            take_space(&file, |_| Err(refusal.into())).unwrap();
+            take_space(&file, 0, |_| Err(refusal.into())).unwrap();
             let held = file.metadata().unwrap();
             assert_eq!(held.len(), RESERVE_BYTES, "{refusal}");
             assert!(held.blocks() * 512 >= RESERVE_BYTES, "{refusal}");
         }
         let file = tempfile::tempfile().unwrap();
-        let refused = take_space(&file, |_| Err(Errno::NOSPC.into()));
+        let refused = take_space(&file, 100, |file| {
+            file.set_len(RESERVE_BYTES / 2)?;
+            Err(Errno::NOSPC.into())
+        });
         assert!(is_full(&refused.unwrap_err()));
-        assert_eq!(file.metadata().unwrap().len(), 0, "a full disk is not written to");
+        assert_eq!(file.metadata().unwrap().len(), 100, "a failure keeps only what was held");
     }
 
     #[test]
