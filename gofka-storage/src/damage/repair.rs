@@ -225,9 +225,9 @@ impl Log {
             });
         }
         let old = std::slice::from_ref(segment);
-        let has_no_source =
+        let is_unreplaced =
             !matches!(mode, Mode::Repair) || segment.needs_rewrite.load(Ordering::Relaxed);
-        if has_no_source && drops_bytes {
+        if is_unreplaced && drops_bytes {
             let whole = LogTail { offset: segment.base, segments: old, position: 0 };
             if let Err(error) = whole.keep(self.health.disk(), &self.dir) {
                 tracing::warn!(%error, "could not save a copy of the damaged segment");

@@ -43,7 +43,7 @@ pub(crate) struct SegmentList {
     stored: Option<u64>,
 }
 
-/// Leaves what the `recovery_point` covers. Of a segment that begins there, that is only its offset.
+/// Keeps what the `recovery_point` covers. Of a segment that begins there, that is its offset.
 pub(crate) fn limit_listed(listed: &mut Vec<ListedSegment>, recovery_point: Offset) {
     listed.retain(|segment| segment.base <= recovery_point);
 
@@ -112,8 +112,8 @@ fn hash(bytes: &[u8]) -> u64 {
 }
 
 impl Log {
-    /// The segments that have offsets from the log start offset up to `end`, and the one that begins
-    /// at `end`, which shows where the last of them ends.
+    /// The segments that have offsets from the log start offset up to `end`, and the one that
+    /// begins at `end`, which shows where the last of them ends.
     pub(crate) fn listed_segments(&self, end: Offset) -> Vec<ListedSegment> {
         let start = self.log_start_offset();
         let segments = self.segments.read();

@@ -60,7 +60,7 @@ impl FoundFiles<'_> {
         Ok(Some(manifest))
     }
 
-    /// Whether the list has sealed the offset `base`, and no segment of the listed size begins there.
+    /// Whether the list has a segment after `base`, and none of the listed size begins at `base`.
     fn differs_from_list_at(&self, base: Offset, before: &RecoveryInput) -> bool {
         let is_sealed = before.listed.last().is_some_and(|last| last.base > base);
         let listed = before.listed.iter().find(|listed| listed.base == base);
