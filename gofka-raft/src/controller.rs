@@ -146,14 +146,7 @@ impl Controller {
         }
         let Some(diverged) = diverged else { return Ok(()) };
 
-        // Restoring needs the feature, and a leader that was a single node raises it only now.
-        let current = node.image();
-        let lacks_topic = diverged.topics.values().any(|one| current.topic_by_id(one.id).is_none());
-        if diverged.compares_logs() || lacks_topic {
-            feature::wait_until_finalized(node).await;
-        }
-
-        let restored = rebuild::restore(proposer, (&diverged, &node.image()), removed).await;
+        let restored = rebuild::restore(node, proposer, &diverged, removed).await;
         restored.map_err(|error| StartError::Raft(error.to_string()))
     }
 

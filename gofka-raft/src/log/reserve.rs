@@ -112,7 +112,11 @@ mod tests {
         let write = |bytes: u64| {
             let before = held();
             give_way(dir.path(), || {
-                if before - held() < bytes { Err(io::ErrorKind::StorageFull.into()) } else { Ok(()) }
+                if before - held() < bytes {
+                    Err(io::ErrorKind::StorageFull.into())
+                } else {
+                    Ok(())
+                }
             })
         };
         assert!(keep(dir.path()));

@@ -7,28 +7,33 @@ use gofka_core::error::ApiError;
 use gofka_core::ids::ProducerId;
 use gofka_core::tiered::{StoredKind, StoredLog};
 
+use super::feature;
 use crate::image::{ConfigResource, MetadataImage, PartitionImage, TopicImage};
 use crate::log::RemovedTopics;
+use crate::node::Node;
 use crate::propose::Proposer;
 use crate::request_types::{LostPartition, LostTopic, TieringChange};
 use crate::requests::{ChangeTiering, RestoreTopics, SkipProducerIds};
 
-/// Restores the topics and partitions of `diverged` that `current` lacks and has not `removed`.
+/// Restores the topics and partitions of `diverged` that `node` lacks and has not `removed`.
 pub(crate) async fn restore(
+    node: &Node,
     proposer: &Proposer,
-    (diverged, current): (&MetadataImage, &MetadataImage),
+    diverged: &MetadataImage,
     removed: &RemovedTopics,
 ) -> Result<(), ApiError> {
+    // Restoring needs the feature, and a leader that was a single node raises it only now.
+    if diverged.compares_logs() || !lost_topics(diverged, &node.image(), removed).is_empty() {
+        feature::wait_until_finalized(node).await;
+    }
+
+    let current = &node.image();
     if diverged.next_producer_id > current.next_producer_id {
         let (broker, seen) = (proposer.node(), ProducerId(diverged.next_producer_id.0 - 1));
         proposer.request(SkipProducerIds { broker, seen }).await?;
     }
-    let is_lost = |topic: &&TopicImage| {
-        let known = current.topic_by_id(topic.id).map_or(0, |known| known.partitions.len());
-        known < topic.partitions.len() && !removed.contains(topic.id)
-    };
-    let lost = diverged.topics.values().map(AsRef::as_ref).filter(is_lost);
-    let topics: Vec<LostTopic> = lost.map(|topic| lost_topic(diverged, topic)).collect();
+
+    let topics = lost_topics(diverged, current, removed);
     let restored = if current.compares_logs() && !topics.is_empty() {
         proposer.request(RestoreTopics { topics: topics.clone() }).await?
     } else {
@@ -48,6 +53,20 @@ pub(crate) async fn restore(
         proposer.request(ChangeTiering { changes }).await?;
     }
     Ok(())
+}
+
+fn lost_topics(
+    diverged: &MetadataImage,
+    current: &MetadataImage,
+    removed: &RemovedTopics,
+) -> Vec<LostTopic> {
+    let is_lost = |topic: &&TopicImage| {
+        let known = current.topic_by_id(topic.id).map_or(0, |known| known.partitions.len());
+        known < topic.partitions.len() && !removed.contains(topic.id)
+    };
+
+    let lost = diverged.topics.values().map(AsRef::as_ref).filter(is_lost);
+    lost.map(|topic| lost_topic(diverged, topic)).collect()
 }
 
 /// The uploads that only `diverged` knows. Their records may have left all disks.
