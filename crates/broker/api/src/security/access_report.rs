@@ -96,7 +96,9 @@ pub(super) fn explain(
             // Metadata and FindCoordinator come before any read or write.
             let needs_describe = matches!(operation, Operation::Read | Operation::Write);
             if ruling.is_allowed() && needs_describe && !describe.is_allowed() {
-                reason = format!("{reason}; but clients also need Describe, denied by: {describe}");
+                reason = format!(
+                    "{reason}; but clients also need Describe, which is denied ({describe})"
+                );
             }
             (ruling.is_allowed(), reason)
         } else {

@@ -55,7 +55,8 @@ impl Hook {
                     let why = "node 0 cannot apply apply.file";
                     return Err(format!("{why}. For the reason, run: {logs}").into());
                 }
-                Ok(_) => "it waits for the cluster, or does not have this release yet".to_owned(),
+                Ok(_) => "the agent has not reached the cluster, or does not have this release yet"
+                    .to_owned(),
                 // The pod does not exist yet, or is about to be replaced.
                 Err(error) => format!("cannot reach it at {} ({error})", self.agent),
             };

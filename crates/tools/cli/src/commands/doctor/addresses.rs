@@ -33,7 +33,8 @@ impl Addresses {
             Err(_) if may_be_refused && wait(dial(address)).is_ok() => findings.warn(
                 "bootstrap",
                 format!(
-                    "{address} refuses unauthenticated clients; {PASS_CREDENTIALS} the addresses"
+                    "{address} refuses unauthenticated clients; {PASS_CREDENTIALS} the \
+                     advertised addresses"
                 ),
             ),
             Err(why) => findings.wrong("bootstrap", why),
