@@ -1,9 +1,8 @@
 //! Holds producers back while too many bytes wait for followers or for a disk (ADR 46).
 //!
 //! Partitions that wait for the same followers and the same disk share a [`Backlog`]. It accepts as
-//! many uncommitted bytes as it has committed in the last `produce.backlog.max.ms`. An append only
-//! counts its bytes. When that allowance is used up, the first waiting request measures the
-//! partitions again.
+//! many uncommitted bytes as it commits within `produce.backlog.max.ms`. An append only counts its
+//! bytes. When that allowance is used up, the first waiting request measures the partitions again.
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt::Debug;
@@ -177,7 +176,7 @@ impl Backlog {
     fn new(period: Duration, clock: Clock) -> Self {
         let state = State {
             listed: Vec::new(),
-            window: Window { period, samples: VecDeque::from([(clock.monotonic(), 0)]) },
+            window: Window::new(period, clock.monotonic()),
             progress: Progress::default(),
             next_measurement: MonotonicMs(0),
             bottleneck: Resource::Replication,
@@ -254,7 +253,7 @@ impl Backlog {
         });
 
         let committed = appended - for_disk - for_followers;
-        let window = state.window.bytes(committed, now);
+        let window = state.window.bytes(Sample { at: now, appended, committed });
         self.limit.store(committed + window, Ordering::Relaxed);
         self.half_limit.store(committed + window / 2, Ordering::Relaxed);
         if appended >= committed + window {
@@ -290,29 +289,51 @@ impl Progress {
     }
 }
 
-/// How many bytes may be uncommitted: those that were committed in the last `period`.
+/// How many bytes may be uncommitted: those that are committed in one `period`.
+///
+/// The rate is measured over that period, or over the time that the newest committed bytes have
+/// taken, if that is longer. Followers and disks commit in bursts. A burst that counted in full
+/// would allow a larger one each time, until the link drops packets.
 #[derive(Debug)]
 struct Window {
     period: Duration,
-    /// Times and committed totals, in order. Only the first can be older than `period`.
-    samples: VecDeque<(MonotonicMs, i64)>,
+    /// In order. The measurement begins at the first.
+    samples: VecDeque<Sample>,
+}
+
+/// The totals of a backlog at one moment.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    at: MonotonicMs,
+    appended: i64,
+    committed: i64,
 }
 
 impl Window {
-    fn bytes(&mut self, committed: i64, now: MonotonicMs) -> i64 {
-        let spacing = self.period / SAMPLES_PER_PERIOD;
-        if self.samples.back().is_none_or(|(at, _)| now.since(*at) >= spacing) {
-            self.samples.push_back((now, committed));
+    fn new(period: Duration, at: MonotonicMs) -> Self {
+        Self { period, samples: VecDeque::from([Sample { at, appended: 0, committed: 0 }]) }
+    }
+
+    fn bytes(&mut self, now: Sample) -> i64 {
+        let is_new = self.samples.back().is_none_or(|last| {
+            (last.appended, last.committed) != (now.appended, now.committed)
+                && now.at.since(last.at) >= self.period / SAMPLES_PER_PERIOD
+        });
+        if is_new {
+            self.samples.push_back(now);
         }
-        while self.samples.get(1).is_some_and(|(at, _)| now.since(*at) >= self.period) {
+
+        while self.samples.get(1).is_some_and(|next| {
+            now.at.since(next.at) >= self.period && next.appended < now.committed
+        }) {
             self.samples.pop_front();
         }
 
         // The first sample can be from before an idle time, so the second one counts too.
         let mut window = WINDOW_BYTES_MIN;
-        for (at, before) in self.samples.iter().take(2) {
-            let share = self.period.div_duration_f64(now.since(*at).max(self.period));
-            window = window.max(((committed - before) as f64 * share) as i64);
+        for before in self.samples.iter().take(2) {
+            let share = self.period.div_duration_f64(now.at.since(before.at).max(self.period));
+            window = window.max(((now.committed - before.committed) as f64 * share) as i64);
         }
         window
     }
@@ -326,15 +347,44 @@ mod tests {
 
     #[test]
     fn the_window_is_what_was_committed_in_the_last_period() {
-        let mut window = Window { period: Duration::from_secs(1), samples: VecDeque::new() };
-        let mut bytes = |committed, now| window.bytes(committed * MB, MonotonicMs(now));
+        let mut window = Window::new(Duration::from_secs(1), MonotonicMs(0));
+        let mut bytes = |total, now| {
+            let total = total * MB;
+            window.bytes(Sample { at: MonotonicMs(now), appended: total, committed: total })
+        };
 
         assert_eq!(bytes(0, 0), WINDOW_BYTES_MIN);
         assert_eq!(bytes(5, 500), 5 * MB);
         assert_eq!(bytes(10, 1_000), 10 * MB);
         assert_eq!(bytes(14, 3_000), 2 * MB);
-        assert_eq!(bytes(14, 60_000), WINDOW_BYTES_MIN);
-        assert_eq!(bytes(34, 60_010), 20 * MB);
+        assert_eq!(bytes(15, 60_000), WINDOW_BYTES_MIN);
+        assert_eq!(bytes(35, 60_010), 20 * MB);
+    }
+
+    /// The last burst, if each is appended in batches of 60 kB and committed as a whole.
+    fn settled_burst(bytes_per_ms: i64, round_trip_ms: u64) -> i64 {
+        let mut window = Window::new(Duration::from_millis(200), MonotonicMs(0));
+        let mut sample = Sample { at: MonotonicMs(60_000), appended: 0, committed: 0 };
+
+        let mut burst = 0;
+        for _ in 0..100 {
+            sample.committed = sample.appended;
+            burst = (window.bytes(sample) / 60_000 + 1) * 60_000;
+            sample.appended += burst;
+
+            for _ in 0..round_trip_ms + (burst / bytes_per_ms) as u64 {
+                window.bytes(sample);
+                sample.at.0 += 1;
+            }
+        }
+        burst
+    }
+
+    #[test]
+    fn bursts_grow_only_until_they_take_a_period() {
+        assert_eq!(settled_burst(600, 1), 180_000);
+        assert!((150 * 10_000..=250 * 10_000).contains(&settled_burst(10_000, 1)));
+        assert!((80 * 100_000..=150 * 100_000).contains(&settled_burst(100_000, 100)));
     }
 
     #[test]
