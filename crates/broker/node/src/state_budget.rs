@@ -9,7 +9,9 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 /// Existing groups and producers may grow up to this percentage of the limit.
 pub const GROWTH_PERCENT_MAX: usize = 125;
 /// Higher still, so that groups alone never stop a transactional producer.
-pub const TRANSACTION_PERCENT_MAX: usize = 150;
+const TRANSACTION_PERCENT_MAX: usize = 150;
+/// The room that a transaction leaves free for each of its partitions: about 128 times their size.
+const ROOM_PER_PARTITION_BYTES: usize = 10 << 10;
 
 /// The limit and the total of one kind of state.
 #[derive(Debug)]
@@ -28,6 +30,15 @@ impl StateBudget {
     /// Whether the state has reached this percentage of its limit.
     pub fn has_reached(&self, percent: usize) -> bool {
         self.used.load(Relaxed) >= self.limit.saturating_mul(percent) / 100
+    }
+
+    /// Whether an open transaction may grow to this many partitions. The wider it is, the more room
+    /// it must leave, so wide transactions stop growing before narrow ones.
+    pub fn has_room_for_transaction(&self, partitions: usize) -> bool {
+        let limit = self.limit.saturating_mul(TRANSACTION_PERCENT_MAX) / 100;
+        let room = limit.saturating_sub(self.used.load(Relaxed));
+
+        room > partitions.saturating_mul(ROOM_PER_PARTITION_BYTES)
     }
 
     /// Whether the state may have reached its limit once all of it is loaded.
@@ -97,6 +108,21 @@ mod tests {
 
         drop(expected);
         assert!(!budget.may_be_full());
+    }
+
+    #[test]
+    fn wide_transactions_leave_room_for_narrow_ones() {
+        let budget = StateBudget::new(16 << 20);
+        let share = budget.share();
+
+        let mut used = 0;
+        while !budget.may_be_full() || budget.has_room_for_transaction(100) {
+            used += 100 * 80;
+            share.set(used);
+        }
+
+        assert!(budget.has_reached(GROWTH_PERCENT_MAX) && !budget.has_reached(150));
+        assert!(budget.has_room_for_transaction(90));
     }
 
     #[test]

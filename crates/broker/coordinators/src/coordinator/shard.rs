@@ -12,9 +12,7 @@ use gofka_core::ids::{LeaderEpoch, PartitionIndex};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_node::log;
 use gofka_node::metrics::{Metrics, Resource};
-use gofka_node::state_budget::{
-    GROWTH_PERCENT_MAX, StateBudget, StateShare, TRANSACTION_PERCENT_MAX,
-};
+use gofka_node::state_budget::{GROWTH_PERCENT_MAX, StateBudget, StateShare};
 use gofka_node::tasks::Tasks;
 use gofka_replicas::partition::{Appended, Ended, Partition};
 use gofka_storage::VerificationGuard;
@@ -233,12 +231,12 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         }
         let Some(growth) = active.runner.machine().growth(command) else { return Ok(()) };
 
-        let percent_max = match growth.kind {
-            GrowthKind::NewOwner => 100,
-            GrowthKind::Lasting => GROWTH_PERCENT_MAX,
-            GrowthKind::Temporary => TRANSACTION_PERCENT_MAX,
+        let has_room = match growth.kind {
+            GrowthKind::NewOwner => !budget.has_reached(100),
+            GrowthKind::Lasting => !budget.has_reached(GROWTH_PERCENT_MAX),
+            GrowthKind::Temporary { partitions } => budget.has_room_for_transaction(partitions),
         };
-        if budget.has_reached(percent_max) {
+        if !has_room {
             self.shared.metrics.shortages.note(Resource::Memory, growth.owner, 1, now.monotonic);
             return Err(ErrorCode::ThrottlingQuotaExceeded);
         }

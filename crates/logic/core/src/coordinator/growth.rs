@@ -18,8 +18,8 @@ pub enum GrowthKind {
     NewOwner,
     /// It would add offsets or members.
     Lasting,
-    /// It would add partitions to a transaction, whose end frees them.
-    Temporary,
+    /// It would add partitions to a transaction, whose end frees them. It then has this many.
+    Temporary { partitions: usize },
 }
 
 impl Growth {

@@ -223,10 +223,12 @@ impl Shard {
             }
             Command::Add(add) if !add.only_asks => {
                 let known = &self.transactions.get(&add.id)?.transaction.partitions;
-                let grows = add.partitions.iter().any(|partition| !known.contains(partition));
-                grows.then(|| {
-                    Growth::new("transactional ID", add.id.as_str(), GrowthKind::Temporary)
-                })
+                let new = add.partitions.iter().filter(|partition| !known.contains(partition));
+                let partitions = known.len() + new.count();
+
+                let kind = GrowthKind::Temporary { partitions };
+                (partitions > known.len())
+                    .then(|| Growth::new("transactional ID", add.id.as_str(), kind))
             }
             _ => None,
         }

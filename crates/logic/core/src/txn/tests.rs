@@ -485,5 +485,5 @@ fn only_a_partition_that_a_transaction_lacks_counts_as_growth() {
     let kind = |command| world.shard.growth_by(&command).map(|growth| growth.kind);
     assert_eq!(kind(add(producer, 0, false)), None);
     assert_eq!(kind(add(producer, 1, true)), None);
-    assert_eq!(kind(add(producer, 1, false)), Some(GrowthKind::Temporary));
+    assert_eq!(kind(add(producer, 1, false)), Some(GrowthKind::Temporary { partitions: 2 }));
 }
