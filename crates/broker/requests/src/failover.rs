@@ -34,7 +34,7 @@ fn is_early(context: &RequestContext, reply: &Reply) -> bool {
     reply.errors().contains(&ErrorCode::NotLeaderOrFollower)
         && context.listener().kind != ListenerKind::Internal
         && partitions.may_be_replaced()
-        && partitions.lease_expired_for() < FAILOVER_TIME
+        && partitions.lease_given_up_for() < FAILOVER_TIME
 }
 
 fn delay(context: RequestContext, reply: Reply) -> BoxFuture<'static, Reply> {

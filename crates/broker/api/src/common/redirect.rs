@@ -35,7 +35,7 @@ impl<'a> Redirect<'a> {
         let broker = &context.broker;
         let partitions = &broker.partitions;
         let lookups = &context.connection.stale_lookups;
-        if !partitions.may_be_replaced() && !partitions.has_suspended() {
+        if partitions.lease_given_up_for().is_zero() && !partitions.has_suspended() {
             lookups.store(0, Ordering::Relaxed);
             return None;
         }
@@ -44,7 +44,7 @@ impl<'a> Redirect<'a> {
         // firewall refuses connections in the same way, so a stuck client gets to try both.
         if broker.controller.are_voters_down() {
             let is_stuck = lookups.fetch_add(1, Ordering::Relaxed) >= LOOKUPS_MAX;
-            let is_successors_turn = partitions.lease_expired_for().as_millis() / TURN_MS % 2 == 1;
+            let is_successors_turn = partitions.lease_given_up_for().as_millis() / TURN_MS % 2 == 1;
             if is_own_tool || !is_stuck || !is_successors_turn {
                 return None;
             }
@@ -52,7 +52,7 @@ impl<'a> Redirect<'a> {
         let redirect = Self { context, is_own_tool };
         let started = broker.clock.stopwatch();
         while !is_own_tool
-            && partitions.lease_expired_for() < FAILOVER_TIME
+            && partitions.lease_given_up_for() < FAILOVER_TIME
             && started.elapsed() < WAIT_MAX
             && redirect.leads_any(Leadership::Outdated)
         {

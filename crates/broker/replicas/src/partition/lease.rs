@@ -52,8 +52,12 @@ impl BrokerLease {
         self.clock.monotonic().0 > self.ends_at.load(Ordering::Acquire)
     }
 
-    pub(super) fn expired_for(&self) -> Duration {
-        self.clock.monotonic().since(MonotonicMs(self.ends_at.load(Ordering::Acquire)))
+    /// The time since [`LeaderLease::gives_up_at`].
+    pub(super) fn given_up_for(&self) -> Duration {
+        if !self.is_over() {
+            return Duration::ZERO;
+        }
+        self.clock.monotonic().since(self.lease.lock().gives_up_at())
     }
 
     /// See [`LeaderLease::followed_since`].

@@ -21,11 +21,13 @@ impl Partitions {
         if !lease.holds(now) && lease.is_waking(now) {
             return;
         }
-        let followed_since = lease.followed_since(now);
-        if followed_since.is_some() {
+        if !lease.holds(now) {
             self.broker_lease().note_lapse();
             self.unavailable_replicas().wake();
         }
+
+        let followed_since =
+            if now > lease.gives_up_at() { lease.followed_since(now) } else { None };
         // A partition's lock may be held while its log waits for the disk.
         gofka_raft::long_work::blocking(|| {
             self.snapshot().here().for_each(|partition| partition.tell_lease(followed_since));
@@ -45,9 +47,9 @@ impl Partitions {
         }
     }
 
-    /// The time since the lease has expired; zero while it is valid.
-    pub fn lease_expired_for(&self) -> Duration {
-        self.broker_lease().expired_for()
+    /// The time since this broker has stopped waiting for its lease to return; zero until then.
+    pub fn lease_given_up_for(&self) -> Duration {
+        self.broker_lease().given_up_for()
     }
 
     /// Whether the lease has been over at some moment of the last `time`.

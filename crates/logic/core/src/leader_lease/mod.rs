@@ -24,8 +24,8 @@ use std::time::Duration;
 pub use broker_leases::{BrokerLeases, Contact};
 pub use patience::Patience;
 use times::{
-    BROKER_STANDSTILL, CONTROLLER_LEASE, FOLLOWER_LEASE, LEADER_LEASE, LEASE_CHECK, QUORUM_TIMEOUT,
-    RARE_LEASE_CHECK,
+    BROKER_STANDSTILL, CONTROLLER_LEASE, FOLLOWER_LEASE, HEARTBEAT, LEADER_LEASE, LEASE_CHECK,
+    QUORUM_TIMEOUT, RARE_LEASE_CHECK,
 };
 
 use crate::time::MonotonicMs;
@@ -58,6 +58,9 @@ pub struct LeaderLease {
     check_at: MonotonicMs,
     /// Fetches of followers that came earlier may have been sent before this process was paused.
     awake_since: MonotonicMs,
+    /// The silence of the quorum at the last check.
+    silence: Duration,
+    patience: Patience,
 }
 
 /// The result of a lease check.
@@ -77,8 +80,15 @@ impl LeaderLease {
     /// The lease of a broker that has the latest metadata.
     pub fn new(now: MonotonicMs) -> Self {
         let ends_at = now.after(LEADER_LEASE);
-        let (safe_until, awake_since) = (ends_at, MonotonicMs(0));
-        Self { ends_at, safe_until, doubted_at: None, check_at: now, awake_since }
+        Self {
+            ends_at,
+            safe_until: ends_at,
+            doubted_at: None,
+            check_at: now,
+            awake_since: MonotonicMs(0),
+            silence: Duration::ZERO,
+            patience: Patience::default(),
+        }
     }
 
     /// Renews the lease, if it can be renewed.
@@ -103,6 +113,12 @@ impl LeaderLease {
     }
 
     fn renew(&mut self, now: MonotonicMs, quorum: QuorumContact) {
+        // A response counts from the next heartbeat on, so two intervals of silence are normal.
+        let before = std::mem::replace(&mut self.silence, quorum.silence);
+        if quorum.silence < before {
+            self.patience.note(before.saturating_sub(2 * HEARTBEAT), now);
+        }
+
         if now > self.safe_until {
             self.doubted_at = Some(now);
         }
@@ -160,6 +176,13 @@ impl LeaderLease {
     /// The last moment of the lease.
     pub fn ends_at(&self) -> MonotonicMs {
         self.ends_at
+    }
+
+    /// When this broker begins to send its producers to a successor. After late heartbeats, that is
+    /// later than the end of the lease, because the controller then waits longer too. Meanwhile the
+    /// broker acknowledges only what its followers have, so no promise depends on this time.
+    pub fn gives_up_at(&self) -> MonotonicMs {
+        self.ends_at.after(self.patience.extra_time(self.ends_at))
     }
 
     /// Whether no other broker leads what this one leads.

@@ -56,6 +56,26 @@ fn lost_at(leases: BrokerLeases, contact: Option<Contact>) -> u64 {
 }
 
 #[test]
+fn a_broker_gives_up_later_only_if_its_heartbeats_were_late_before() {
+    let extra_ms = |silences: [u64; 6]| {
+        let mut lease = LeaderLease::new(at(10_000));
+        for (check, silence) in (1..).zip(silences) {
+            let _ = lease.check(at(10_000 + 250 * check), silent_for(silence));
+        }
+
+        assert!(!lease.holds(at(11_500)));
+        lease.gives_up_at().0 - lease.ends_at().0
+    };
+
+    assert_eq!(extra_ms([600, 300, 550, 800, 1_050, 1_300]), 0);
+    assert!(extra_ms([900, 300, 550, 800, 1_050, 1_300]) > 2_500);
+
+    let mut alone = LeaderLease::new(at(0));
+    alone.suspend();
+    assert_eq!(alone.gives_up_at(), alone.ends_at());
+}
+
+#[test]
 fn a_lease_is_over_before_another_broker_can_lead() {
     let last = 10 * ms(HEARTBEAT);
     for begin in (0..1_000).step_by(10) {
