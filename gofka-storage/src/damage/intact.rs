@@ -60,7 +60,10 @@ impl<'a> IntactBatches<'a> {
             file => Some(file?),
         };
         let size = segment.size();
-        let is_shortened = segment.expected.lock().size.is_some_and(|expected| size < expected);
+        // A file from before a compaction can be larger, and still end early.
+        let expected = *segment.expected.lock();
+        let is_shortened =
+            expected.size.is_some_and(|bytes| size < bytes || expected.digest.is_some());
 
         Ok(Self {
             segment,

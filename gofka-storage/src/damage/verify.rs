@@ -163,7 +163,8 @@ impl Log {
         let expected = *segment.expected.lock();
         let size = expected.size;
         let is_foreign = segment.first_crc().zip(findings.first_crc).is_some_and(|(a, b)| a != b);
-        if is_foreign || self.is_another_file(expected, &findings) {
+        let is_other_version = self.is_another_file(expected, &findings);
+        if is_foreign || is_other_version {
             findings.missing = vec![offsets.clone()];
         }
 
@@ -181,6 +182,12 @@ impl Log {
             if !segment.log.is_retired() {
                 damage.remove(&offsets);
                 findings.missing.iter().for_each(|range| damage.add(range.clone()));
+
+                // An accepted loss keeps its batches, which the stored indexes do not describe.
+                if is_other_version && self.has_gaps() {
+                    damage.mark_stale(offsets.start);
+                    damage.mark_undecided(offsets.clone());
+                }
             }
         });
         segment.has_unchecked_digest.store(false, Ordering::Release);

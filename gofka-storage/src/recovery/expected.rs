@@ -256,9 +256,12 @@ impl FoundFiles<'_> {
             if let Ok(found) = self.find(base) {
                 let segment = &self.segments[found];
                 let size = listed.size.filter(|size| *size != segment.size());
+                // Compaction leaves no checksum in the list.
                 let is_rewritten = self.has_gaps(before)
-                    && !before.clean
-                    && listed.first_crc.is_some_and(|crc| segment.begins_with_other_than(crc));
+                    && match listed.first_crc {
+                        Some(crc) => !before.clean && segment.begins_with_other_than(crc),
+                        None => size.is_some(),
+                    };
                 segment.expect(if is_rewritten {
                     Expected::OTHER
                 } else {

@@ -324,6 +324,42 @@ fn a_compaction_that_no_list_or_manifest_has_keeps_its_records_when_the_loss_is_
 }
 
 #[test]
+fn a_segment_from_before_a_compaction_revives_no_aborted_record() {
+    for (has_marker, has_manifest) in [(true, true), (true, false), (false, true), (false, false)] {
+        let replica = Replica::open(Home::in_memory(compacted()));
+        append(&replica.log, &batch_of(&[("key", Some("committed"), NOW.0)]));
+        append(&replica.log, &in_transaction(7, 0));
+        if !has_marker {
+            replica.log.roll().unwrap();
+        }
+        append(&replica.log, &marker(7, false));
+        append(&replica.log, &in_transaction(7, 1));
+        append(&replica.log, &marker(7, true));
+        replica.log.roll().unwrap();
+        let home = replica.stop();
+        let older = copy_of(&home);
+
+        let replica = Replica::open(home);
+        assert!(compact(&replica, 0) && compact(&replica, 10) && compact(&replica, 20));
+        let home = replica.stop();
+        copy_back(&older, &home, |name| name == names::file(Offset::ZERO, names::LOG));
+        if !has_manifest {
+            fs::remove_file(home.log_dir().join(names::MANIFEST)).unwrap();
+        }
+
+        let replica = Replica::open(home);
+        assert_eq!(replica.damaged()[0].0, 0, "{has_marker} {has_manifest}");
+
+        replica.accept_loss();
+        let replica = Replica::open(replica.stop());
+        replica.log.note_high_watermark(replica.log.log_end_offset());
+        let committed = replica.committed().unwrap();
+        assert!(committed.contains(&0) && !committed.contains(&1), "{has_marker} {has_manifest}");
+        assert_eq!(replica.log.last_stable_offset(), replica.log.log_end_offset());
+    }
+}
+
+#[test]
 fn an_accepted_loss_keeps_all_segments_of_an_older_copy() {
     let ends = [Replica::stop, Replica::kill];
     for (end, has_older_manifest) in ends.into_iter().flat_map(|end| [(end, false), (end, true)]) {
