@@ -65,9 +65,12 @@ impl Partition {
         }
     }
 
+    /// Otherwise no producer waits, so that it gets its error and can go to another leader.
     fn can_commit(&self) -> bool {
         let status = self.status();
-        status.leads() && !status.is_under_min_isr() && !status.is_suspended()
+        let is_serving = status.leads() && !status.is_isolated() && !status.is_suspended();
+
+        is_serving && !status.is_under_min_isr()
     }
 }
 
@@ -110,6 +113,18 @@ mod tests {
 
     fn append(partition: &Arc<Partition>) {
         partition.append(batch(100), AppendOptions::client(NOW, true).with_acks(1)).unwrap();
+    }
+
+    #[tokio::test]
+    async fn no_producer_waits_at_a_leader_that_is_cut_off() {
+        let (leader, _follower) = pair("page-cache", &BOTH).await;
+        let partition = leader.partition(0);
+        let backlog = fill(&partition);
+
+        partition.tell_lease(Some(MonotonicMs(u64::MAX)));
+
+        assert!(partition.full_backlog().is_none());
+        assert!(backlog.wait(&Usage::default(), 100).now_or_never().is_some());
     }
 
     #[tokio::test]
