@@ -29,6 +29,11 @@ pub(super) fn number<T: FromStr>(layers: &ConfigLayers<'_>, setting: Setting<i64
     value.unwrap_or_else(|| panic!("{setting} is a number with a default"))
 }
 
+/// The `segment.bytes` of an internal topic, which could not be created with less than 1 MiB.
+pub(super) fn segment_bytes(layers: &ConfigLayers<'_>, setting: Setting<i64>) -> String {
+    number::<i32>(layers, setting).max(1 << 20).to_string()
+}
+
 /// A setting in milliseconds.
 pub(super) fn millis(layers: &ConfigLayers<'_>, setting: Setting<i64>) -> Duration {
     Duration::from_millis(number(layers, setting))

@@ -167,7 +167,7 @@ pub(super) const CLUSTER: &[ConfigKey] = &[
         "offsets.topic.segment.bytes",
         Kind::Int(1, i32::MAX),
         Some("104857600"),
-        "The `segment.bytes` setting of `__consumer_offsets`.",
+        "The `segment.bytes` setting of `__consumer_offsets`. Less than 1 MiB counts as 1 MiB.",
     )
     .unit(Unit::Bytes),
 ];

@@ -185,7 +185,7 @@ pub(super) const SHARE: &[ConfigKey] = &[
         "share.coordinator.state.topic.segment.bytes",
         Kind::Int(1, i32::MAX),
         Some("104857600"),
-        "The `segment.bytes` setting of the share state topic.",
+        "The `segment.bytes` setting of the share state topic. Less than 1 MiB counts as 1 MiB.",
     )
     .unit(Unit::Bytes),
     ConfigKey::new(

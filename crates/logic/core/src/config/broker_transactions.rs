@@ -59,7 +59,7 @@ pub(super) const TRANSACTIONS: &[ConfigKey] = &[
         "transaction.state.log.segment.bytes",
         Kind::Int(1, i32::MAX),
         Some("104857600"),
-        "The `segment.bytes` setting of `__transaction_state`.",
+        "The `segment.bytes` setting of `__transaction_state`. Less than 1 MiB counts as 1 MiB.",
     )
     .unit(Unit::Bytes),
     ConfigKey::new(

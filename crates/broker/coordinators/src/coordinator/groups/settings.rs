@@ -8,21 +8,20 @@ use gofka_groups::group::assignor::Assignor;
 use gofka_groups::group::{GroupSettings, MigrationPolicy};
 use gofka_node::log;
 
-use crate::coordinator::settings::{TopicSettings, millis, number};
+use crate::coordinator::settings::{TopicSettings, millis, number, segment_bytes};
 
 const ASSIGNORS: Setting<List> = broker_setting::GROUP_CONSUMER_ASSIGNORS;
 const MIGRATION: Setting<String> = broker_setting::GROUP_CONSUMER_MIGRATION_POLICY;
 
 /// How `__consumer_offsets` is made and written.
 pub(super) fn topic(layers: &ConfigLayers<'_>) -> TopicSettings {
-    let segment_bytes: i32 = number(layers, broker_setting::OFFSETS_TOPIC_SEGMENT_BYTES);
     TopicSettings {
         partitions: number(layers, broker_setting::OFFSETS_TOPIC_NUM_PARTITIONS),
         replication_max: number(layers, broker_setting::OFFSETS_TOPIC_REPLICATION_FACTOR),
         configs: vec![
             ("cleanup.policy", "compact".to_owned()),
             ("compression.type", "producer".to_owned()),
-            ("segment.bytes", segment_bytes.to_string()),
+            ("segment.bytes", segment_bytes(layers, broker_setting::OFFSETS_TOPIC_SEGMENT_BYTES)),
         ],
         compression: codec(number(layers, broker_setting::OFFSETS_TOPIC_COMPRESSION_CODEC)),
         commit_timeout: millis(layers, broker_setting::OFFSETS_COMMIT_TIMEOUT_MS),

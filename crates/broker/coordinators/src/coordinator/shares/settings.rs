@@ -4,7 +4,7 @@ use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::record::Compression;
 use gofka_groups::share::CoordinatorSettings;
 
-use crate::coordinator::settings::{TopicSettings, millis, number};
+use crate::coordinator::settings::{TopicSettings, millis, number, segment_bytes};
 
 const MIN_ISR: Setting<i64> = broker_setting::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR;
 
@@ -16,7 +16,10 @@ pub(super) fn topic(layers: &ConfigLayers<'_>) -> TopicSettings {
         ("compression.type", "producer".to_owned()),
         ("retention.bytes", "-1".to_owned()),
         ("retention.ms", "-1".to_owned()),
-        ("segment.bytes", text(broker_setting::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES)),
+        (
+            "segment.bytes",
+            segment_bytes(layers, broker_setting::SHARE_COORDINATOR_STATE_TOPIC_SEGMENT_BYTES),
+        ),
     ];
     // Else it follows the number of copies, as that of every topic.
     if layers.is_set(MIN_ISR.name()) {

@@ -4,17 +4,19 @@ use gofka_core::config::{ConfigLayers, Setting, broker_setting};
 use gofka_core::record::Compression;
 use gofka_core::txn::TransactionSettings;
 
-use crate::coordinator::settings::{TopicSettings, millis, number};
+use crate::coordinator::settings::{TopicSettings, millis, number, segment_bytes};
 
 const MIN_ISR: Setting<i64> = broker_setting::TRANSACTION_STATE_LOG_MIN_ISR;
 
 /// How `__transaction_state` is made and written.
 pub(super) fn topic(layers: &ConfigLayers<'_>) -> TopicSettings {
-    let segment_bytes: i32 = number(layers, broker_setting::TRANSACTION_STATE_LOG_SEGMENT_BYTES);
     let mut configs = vec![
         ("cleanup.policy", "compact".to_owned()),
         ("compression.type", "uncompressed".to_owned()),
-        ("segment.bytes", segment_bytes.to_string()),
+        (
+            "segment.bytes",
+            segment_bytes(layers, broker_setting::TRANSACTION_STATE_LOG_SEGMENT_BYTES),
+        ),
         ("unclean.leader.election.enable", "false".to_owned()),
     ];
     // Else it follows the number of copies, as that of every topic.
@@ -64,5 +66,11 @@ mod tests {
             min_isr(&[(MIN_ISR.name(), "1")]),
             Some(("min.insync.replicas", "1".to_owned()))
         );
+    }
+
+    #[test]
+    fn the_segments_are_never_too_small_for_a_topic() {
+        let configs = resolved(&[("transaction.state.log.segment.bytes", "3000")], topic).configs;
+        assert!(configs.contains(&("segment.bytes", "1048576".to_owned())));
     }
 }

@@ -230,7 +230,10 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
     if *open_files_max < OPEN_FILES_MIN || *open_files > open_files_max / 5 * 4 {
         findings.wrong(
             check,
-            format!("{detail}; raise the limit with ulimit -n, or with LimitNOFILE in systemd"),
+            format!(
+                "{detail}; raise the limit with ulimit -n, or with LimitNOFILE in systemd. A node \
+                 needs at least {OPEN_FILES_MIN}"
+            ),
         );
     } else {
         findings.ok(check, detail);
