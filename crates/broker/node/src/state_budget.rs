@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 pub const GROWTH_PERCENT_MAX: usize = 125;
 /// Higher still, so that groups alone never stop a transactional producer.
 const TRANSACTION_PERCENT_MAX: usize = 150;
-/// The room that a transaction leaves free for each of its partitions: about 128 times their size.
+/// The room that a transaction leaves free for each of its partitions.
 const ROOM_PER_PARTITION_BYTES: usize = 10 << 10;
 
 /// The limit and the total of one kind of state.
@@ -32,13 +32,13 @@ impl StateBudget {
         self.used.load(Relaxed) >= self.limit.saturating_mul(percent) / 100
     }
 
-    /// Whether an open transaction may grow to this many partitions. The wider it is, the more room
-    /// it must leave, so wide transactions stop growing before narrow ones.
+    /// Whether an open transaction may grow to this many partitions. Above the limit, it must
+    /// leave room in proportion, so wide transactions stop growing before narrow ones.
     pub fn has_room_for_transaction(&self, partitions: usize) -> bool {
         let limit = self.limit.saturating_mul(TRANSACTION_PERCENT_MAX) / 100;
         let room = limit.saturating_sub(self.used.load(Relaxed));
 
-        room > partitions.saturating_mul(ROOM_PER_PARTITION_BYTES)
+        !self.may_be_full() || room > partitions.saturating_mul(ROOM_PER_PARTITION_BYTES)
     }
 
     /// Whether the state may have reached its limit once all of it is loaded.
@@ -116,7 +116,7 @@ mod tests {
         let share = budget.share();
 
         let mut used = 0;
-        while !budget.may_be_full() || budget.has_room_for_transaction(100) {
+        while budget.has_room_for_transaction(100) {
             used += 100 * 80;
             share.set(used);
         }

@@ -59,6 +59,11 @@ pub trait CoordinatorType:
         None
     }
 
+    /// The command that tells a shard that `command` was refused for lack of memory.
+    fn after_refusal(_command: Self::Command) -> Option<Self::Command> {
+        None
+    }
+
     /// The command that tells a shard of `image`, where it has to know.
     fn follow(_reporter: &Self::Reporter, _image: &Arc<MetadataImage>) -> Option<Self::Command> {
         None

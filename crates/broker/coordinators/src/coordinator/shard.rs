@@ -209,9 +209,16 @@ impl<C: CoordinatorType> ShardRuntime<C> {
             State::Stopped => return Pending::refused(ErrorCode::NotCoordinator),
             State::Active(active) => active,
         };
-        if let Err(error) = may().and_then(|()| self.check_memory(active, &command, now)) {
+        if let Err(error) = may() {
             return Pending::refused(error);
         }
+        if let Err(error) = self.check_memory(active, &command, now) {
+            if let Some(note) = C::after_refusal(command) {
+                self.command_locked(&mut state, now, note);
+            }
+            return Pending::refused(error);
+        }
+
         let (sender, receiver) = oneshot::channel();
         let events = active.runner.submit(&mut self.log(now), now, sender, command);
         self.follow_up(&mut state, now, events);
@@ -226,7 +233,8 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         now: Now,
     ) -> Result<(), ErrorCode> {
         let budget = &self.shared.state_budget;
-        if !budget.may_be_full() {
+        let producers = self.partition.producer_state_budget();
+        if !budget.may_be_full() && !producers.may_be_full() {
             return Ok(());
         }
         let Some(growth) = active.runner.machine().growth(command) else { return Ok(()) };
@@ -234,7 +242,10 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         let has_room = match growth.kind {
             GrowthKind::NewOwner => !budget.has_reached(100),
             GrowthKind::Lasting => !budget.has_reached(GROWTH_PERCENT_MAX),
-            GrowthKind::Temporary { partitions } => budget.has_room_for_transaction(partitions),
+            GrowthKind::Temporary { partitions } => {
+                budget.has_room_for_transaction(partitions)
+                    && producers.has_room_for_transaction(partitions)
+            }
         };
         if !has_room {
             self.shared.metrics.shortages.note(Resource::Memory, growth.owner, 1, now.monotonic);
@@ -242,7 +253,7 @@ impl<C: CoordinatorType> ShardRuntime<C> {
         }
 
         // Otherwise each restart would let more state in, until the other shards have loaded.
-        if growth.kind == GrowthKind::NewOwner {
+        if growth.kind == GrowthKind::NewOwner && budget.may_be_full() {
             return Err(ErrorCode::CoordinatorLoadInProgress);
         }
         Ok(())

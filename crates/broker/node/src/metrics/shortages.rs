@@ -106,8 +106,8 @@ impl Resource {
                  takes over 100 ms without load, raise produce.backlog.max.ms"
             }
             Self::Memory => {
-                "Create fewer of them, add memory, or raise \
-                 client.state.max.bytes"
+                "Create fewer of them, let each producer write to fewer partitions, add memory, or \
+                 raise client.state.max.bytes"
             }
             Self::Logins => "Let clients keep their connections, or add CPU or nodes",
             Self::Connections => {

@@ -184,9 +184,8 @@ impl Partition {
             let bytes = batches.iter().map(|batch| batch.header.size() as u64).sum();
             let room = self.log.check_space(bytes);
             room.map_err(|error| self.refusal(&error.into()))?;
-            let is_established = options.is_established || options.condition.is_some();
             for batch in &batches {
-                self.check_producer_memory(&batch.header, is_established, options.now)?;
+                self.check_producer_memory(&batch.header, options.is_established, options.now)?;
             }
         }
         let appended = match options.condition {

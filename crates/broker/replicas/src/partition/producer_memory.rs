@@ -3,6 +3,9 @@
 //! Near the limit, idle producers expire early. At the limit, a leader refuses new producers, and
 //! somewhat later also those that are only new to the partition. A producer that is active, or has
 //! an open transaction, always stays.
+//!
+//! A transaction is refused by its coordinator instead. Once it has a partition, its marker adds
+//! the producer there, whether it could write or not.
 
 use std::sync::atomic::Ordering;
 
@@ -12,7 +15,7 @@ use gofka_core::ids::{ProducerId, Sequence};
 use gofka_core::record::{BatchHeader, BatchRejection};
 use gofka_core::time::TimestampMs;
 use gofka_node::log;
-use gofka_node::state_budget::GROWTH_PERCENT_MAX;
+use gofka_node::state_budget::{GROWTH_PERCENT_MAX, StateBudget};
 use gofka_storage::PRODUCER_RETRY_TIME_MS;
 
 use super::partitions::Partitions;
@@ -35,7 +38,7 @@ impl Partition {
         is_established: bool,
         now: TimestampMs,
     ) -> Result<(), BatchRejection> {
-        if header.producer_id == ProducerId::NONE {
+        if header.producer_id == ProducerId::NONE || header.attributes.is_transactional() {
             return Ok(());
         }
 
@@ -51,6 +54,11 @@ impl Partition {
             refused_at_ms.store(now.0, Ordering::Relaxed);
         }
         Err(BatchRejection::new(ErrorCode::ThrottlingQuotaExceeded, NO_MEMORY))
+    }
+
+    /// The budget of the producers in all partitions of this broker.
+    pub fn producer_state_budget(&self) -> &StateBudget {
+        &self.shared.producer_budget.bytes
     }
 
     /// To be called after the number of producers may have changed.

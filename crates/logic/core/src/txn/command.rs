@@ -11,6 +11,8 @@ pub enum Command {
     Init(Init),
     /// AddPartitionsToTxn, and AddOffsetsToTxn.
     Add(Add),
+    /// The broker has refused this request for lack of memory.
+    Refused(Add),
     /// EndTxn.
     End(End),
     /// Every partition has its marker.

@@ -15,7 +15,7 @@ use super::transaction::{State, Transaction};
 use super::{PendingReply, Step};
 use crate::coordinator::{Growth, GrowthKind, LogRecord, ReplyTo, StateMachine, Timers, Wait};
 use crate::error::ErrorCode;
-use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TransactionalId};
+use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId};
 use crate::time::{MonotonicMs, Now, TimestampMs};
 use crate::topic_name::TRANSACTION_STATE;
 
@@ -27,8 +27,9 @@ const RETURN_TIME: Duration = Duration::from_secs(10);
 const ID_BYTES_MAX: usize = 32_000;
 /// The memory of an idle transactional ID, without its name.
 const STORED_BYTES: usize = 400;
-/// The memory of a partition in a transaction, without the name of its topic.
-const PARTITION_BYTES: usize = 60;
+/// The memory of a partition in a transaction, without the name of its topic. It includes the
+/// producer state that the marker will add to that partition.
+const PARTITION_BYTES: usize = 460;
 
 /// The transactions of one partition.
 #[derive(Debug)]
@@ -47,6 +48,8 @@ pub struct Shard {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Stored {
     transaction: Transaction,
+    /// Its next transaction was refused its first partitions. That is not in the log.
+    is_next_refused: bool,
     at: Offset,
 }
 
@@ -107,7 +110,10 @@ impl StateMachine for Shard {
         let id_bytes = record.id.as_str().len();
         let replaced = match record.value {
             Some(transaction) => {
-                let stored = Stored { transaction, at };
+                let is_next_refused = self.transactions.get(&record.id).is_some_and(|known| {
+                    known.is_next_refused && known.transaction.state.is_ending()
+                });
+                let stored = Stored { transaction, is_next_refused, at };
                 self.memory_bytes += id_bytes + stored.memory_bytes();
                 self.transactions.insert(record.id, stored)
             }
@@ -156,6 +162,13 @@ impl StateMachine for Shard {
                 let id = add.id.clone();
                 let decided = self.add(now.wall, self.known(&id), add);
                 self.settle(now, id, decided, to, &mut step);
+            }
+            Command::Refused(add) => {
+                if let Some(known) = self.transactions.get_mut(&add.id) {
+                    known.is_next_refused |= known.transaction.state != State::Ongoing
+                        && known.transaction.after_end() == add.producer;
+                }
+                step.answers.push(PendingReply { to, reply: Reply::Done, wait: Wait::No });
             }
             Command::End(end) => {
                 let decided = self.end(now.wall, &end);
@@ -222,13 +235,14 @@ impl Shard {
                 Some(Growth::new("transactional ID", init.id.as_str(), GrowthKind::NewOwner))
             }
             Command::Add(add) if !add.only_asks => {
-                let known = &self.transactions.get(&add.id)?.transaction.partitions;
-                let new = add.partitions.iter().filter(|partition| !known.contains(partition));
-                let partitions = known.len() + new.count();
+                let known = self.known(&add.id)?;
+                // The partitions of a transaction that is ending are not those of the next one.
+                let kept = if known.state.is_ending() { 0 } else { known.partitions.len() };
+                let is_new = |one: &&TopicPartition| kept == 0 || !known.partitions.contains(one);
+                let partitions = kept + add.partitions.iter().filter(is_new).count();
 
                 let kind = GrowthKind::Temporary { partitions };
-                (partitions > known.len())
-                    .then(|| Growth::new("transactional ID", add.id.as_str(), kind))
+                (partitions > kept).then(|| Growth::new("transactional ID", add.id.as_str(), kind))
             }
             _ => None,
         }
@@ -375,8 +389,13 @@ impl Shard {
             Ok(transaction) => transaction,
             Err(error) => return Decided::refuse(error),
         };
+        let is_refused = self.transactions.get(&end.id).is_some_and(|known| known.is_next_refused);
         match transaction.state {
             State::Ongoing => {}
+            // Its client takes the refused transaction for open, and `InvalidTxnState` for fatal.
+            _ if is_refused && !end.commits && !end.raises_epoch => {
+                return Decided::Respond(Reply::Producer(Ok(transaction.producer)));
+            }
             // The markers of the previous transaction are still being written.
             state if state.is_ending() && end.raises_epoch => {
                 return Decided::refuse(ErrorCode::ConcurrentTransactions);

@@ -487,3 +487,27 @@ fn only_a_partition_that_a_transaction_lacks_counts_as_growth() {
     assert_eq!(kind(add(producer, 1, true)), None);
     assert_eq!(kind(add(producer, 1, false)), Some(GrowthKind::Temporary { partitions: 2 }));
 }
+
+#[test]
+fn a_transaction_whose_first_partitions_were_refused_can_be_aborted() {
+    let mut world = World::new();
+    let producer = world.init(None).unwrap();
+    let refuse = |world: &mut World| {
+        let Command::Add(refused) = add(producer, 0, false) else { unreachable!() };
+        world.ask(Command::Refused(refused));
+    };
+
+    refuse(&mut world);
+    assert_eq!(world.end(producer, false, false), Ok(producer));
+
+    // A refusal inside a transaction does not let its client abort it after the commit.
+    world.add(producer, 1);
+    refuse(&mut world);
+    world.end(producer, true, false).unwrap();
+    assert_eq!(world.end(producer, false, false), Err(ErrorCode::InvalidTxnState));
+
+    refuse(&mut world);
+    world.complete();
+    assert_eq!(world.end(producer, false, false), Ok(producer));
+    assert_eq!(world.described().state, State::CompleteCommit);
+}

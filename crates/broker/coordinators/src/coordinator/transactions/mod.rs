@@ -78,6 +78,13 @@ impl CoordinatorType for Shard {
         self.growth_by(command)
     }
 
+    fn after_refusal(command: Command) -> Option<Command> {
+        match command {
+            Command::Add(add) => Some(Command::Refused(add)),
+            _ => None,
+        }
+    }
+
     fn only_writes(command: &Command) -> bool {
         matches!(command, Command::Init(_) | Command::Add(_) | Command::End(_))
     }
