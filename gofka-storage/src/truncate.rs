@@ -99,6 +99,8 @@ impl Log {
     /// Removes every segment, from the end backwards so that a crash leaves no hole, and creates an
     /// empty one at `offset`.
     fn drop_files(&self, offset: Offset) -> Result<(), StorageError> {
+        self.health.new_segments().cancel_from(self, Offset::ZERO)?;
+
         let mut segments = self.segments.write();
         while let Some(last) = segments.pop() {
             last.remove()?;
@@ -114,6 +116,8 @@ impl Log {
     /// Removes segments from `offset` on, from the end backwards, then truncates the one that holds
     /// it. It syncs, so that no crash restores the records beside their replacements.
     fn cut_files(&self, offset: Offset) -> Result<(), StorageError> {
+        self.health.new_segments().cancel_from(self, offset)?;
+
         let mut segments = self.segments.write();
         while segments.len() > 1 && segments.last().is_some_and(|last| last.base >= offset) {
             if let Some(last) = segments.pop() {

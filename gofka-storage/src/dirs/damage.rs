@@ -16,6 +16,7 @@ use crate::damage::{RepairError, RepairRun};
 use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::log::{LoadedLog, Log, LogLocation};
+use crate::manifest::LogId;
 use crate::names;
 
 impl LogDirs {
@@ -127,7 +128,17 @@ impl LogDirs {
         }
     }
 
-    /// How far a log without a directory had come by the journal; zero if that had no entry of it.
+    /// Notes how far logs had come at least that a start has not found.
+    pub(super) fn note_ends_of_missing(&self, found: impl Iterator<Item = (LogId, Offset)>) {
+        let mut ends = self.journaled_ends.lock();
+        for (log, end) in found {
+            let known = ends.entry(log).or_default();
+            *known = end.max(*known);
+        }
+    }
+
+    /// How far a log without a directory had come, by the journal and the new segments; zero if
+    /// they had no entry of it.
     pub(super) fn journaled_end(&self, topic_id: TopicId, partition: &TopicPartition) -> Offset {
         let ends = self.journaled_ends.lock();
         ends.get(&(topic_id, partition.partition)).copied().unwrap_or_default()

@@ -8,7 +8,7 @@ use crate::error::StorageError;
 use crate::health::DirHealth;
 use crate::names;
 use crate::own_files::remove_log_dir;
-use gofka_core::ids::TopicPartition;
+use gofka_core::ids::{Offset, TopicPartition};
 use gofka_core::time::MonotonicMs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -47,7 +47,9 @@ impl LogDirs {
         // Its recovery point must not pass for that of a later topic with its name.
         health.note_synced_more();
         let delay = Duration::from_millis(log.config().file_delete_delay_ms);
-        self.rename_to_delete(health, partition, &log.dir, now.after(delay))
+        let cancelled = health.new_segments().cancel_from(&log, Offset::ZERO);
+        cancelled
+            .and_then(|()| self.rename_to_delete(health, partition, &log.dir, now.after(delay)))
             .map_err(|error| health.judge_write(error))
     }
 

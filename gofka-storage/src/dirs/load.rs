@@ -94,7 +94,7 @@ impl LogDirs {
         check_unique(&pending)?;
         let mut opened = self.open_all(&pending)?;
         for (dir, journal) in unclaimed {
-            self.journaled_ends.lock().extend(journal.end_offsets());
+            self.note_ends_of_missing(journal.end_offsets());
             keep_journaled(&dir.health, journal, pending.iter().map(|one| &one.place));
         }
         for (_, log) in &opened {
@@ -277,6 +277,7 @@ impl LogDirs {
                 Claim::Deleted if !notes.was_put_here(&partition) => {
                     tracing::info!(%partition, "deleting the log of a deleted or moved replica");
                     journal.take(topic_id, partition.partition);
+                    notes.take_new_segments(&partition, topic_id);
                     let due = MonotonicMs::default();
                     self.rename_to_delete(&dir.health, &partition, &path, due)?;
                     unwanted.insert(partition);
@@ -286,6 +287,7 @@ impl LogDirs {
                     journal
                         .take(topic_id, partition.partition)
                         .keep_missing(dir.health.disk(), &path);
+                    notes.take_new_segments(&partition, topic_id);
                     let is_lost = matches!(other, Claim::Lost) && has_records(&path)?;
                     let set_aside = if is_lost { keep_lost_log } else { rename_to_stray };
                     unless_full(set_aside(&dir.health, &partition, &path))?;
@@ -315,6 +317,10 @@ impl LogDirs {
             for one in &mut pending {
                 one.before.expects_manifest = true;
             }
+        }
+
+        if dir.has_all_writes() {
+            self.note_ends_of_missing(notes.ends_of_missing());
         }
 
         // Another log of that name may be in another directory by now.

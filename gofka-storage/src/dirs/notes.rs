@@ -9,7 +9,9 @@ use crate::checkpoint;
 use crate::disk;
 use crate::error::StorageError;
 use crate::journal;
-use crate::manifest::{ListedLogs, ListedSegment, NewLogs, NewSegment, limit_listed};
+use crate::manifest::{
+    ListedLogs, ListedSegment, LogId, NewLogs, NewSegment, end_of_new, limit_listed,
+};
 use crate::names;
 use crate::recovery::RecoveryInput;
 use gofka_core::ids::{Offset, TopicId, TopicPartition};
@@ -129,6 +131,11 @@ impl Notes {
         new
     }
 
+    /// How far the logs had come at least whose new segments nobody has taken.
+    pub(super) fn ends_of_missing(&self) -> impl Iterator<Item = (LogId, Offset)> {
+        self.new_segments.iter().filter_map(|(log, new)| Some((*log, end_of_new(new)?)))
+    }
+
     pub(super) fn first_dirty(&self, partition: &TopicPartition) -> Offset {
         offset_in(&self.first_dirty, partition).unwrap_or(Offset::ZERO)
     }
@@ -154,7 +161,7 @@ impl Notes {
 
 impl Dir {
     /// Whether the last process was running normally, and no write of it was lost.
-    fn has_all_writes(&self) -> bool {
+    pub(super) fn has_all_writes(&self) -> bool {
         self.keeps_page_cache && self.was_loaded
     }
 }

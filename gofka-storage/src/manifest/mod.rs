@@ -10,5 +10,5 @@ mod segment_list;
 mod store;
 
 pub(crate) use file::{Manifest, ManifestState};
-pub(crate) use new_segments::{NewLogs, NewSegment, NewSegments};
+pub(crate) use new_segments::{LogId, NewLogs, NewSegment, NewSegments, end_of_new};
 pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList, limit_listed};

@@ -1,7 +1,8 @@
 //! `.gofka_new_segments`: the first batch of each segment that the segment list lacks so far.
 //!
 //! An append adds the entry before it writes that batch, and a checkpoint removes it. The file is
-//! never synced, so after a power loss an entry can describe a segment that was truncated.
+//! never synced, so after a power loss an entry can describe a segment that was truncated. A
+//! negative base offset `!offset` cancels the log's earlier entries from `offset` on.
 //!
 //! ```text
 //! 0 topic ID | 16 partition i32 | 20 base offset i64 | 28 CRC of the batch u32 | 32 CRC-32C u32
@@ -22,13 +23,18 @@ use crate::names;
 
 const ENTRY_BYTES: usize = 36;
 
-type LogId = (TopicId, PartitionIndex);
+pub(crate) type LogId = (TopicId, PartitionIndex);
 
 /// One entry.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NewSegment {
     pub(crate) base: Offset,
     pub(crate) first_crc: u32,
+}
+
+/// The offset that a log has reached at least, if it has written to these segments.
+pub(crate) fn end_of_new(segments: &[NewSegment]) -> Option<Offset> {
+    segments.iter().map(|segment| segment.base.plus(1)).max()
 }
 
 /// The entries of each log, oldest first.
@@ -57,7 +63,12 @@ impl NewSegments {
         let mut found = NewLogs::new();
         let mut size = 0;
         for (log, segment) in bytes.chunks_exact(ENTRY_BYTES).map_while(decode) {
-            found.entry(log).or_default().push(segment);
+            let segments = found.entry(log).or_default();
+            if segment.base < Offset::ZERO {
+                segments.retain(|earlier| earlier.base.0 < !segment.base.0);
+            } else {
+                segments.push(segment);
+            }
             size += ENTRY_BYTES;
         }
         // A corrupt entry may have replaced an earlier one.
@@ -83,7 +94,24 @@ impl NewSegments {
         Ok(())
     }
 
-    /// Removes the entries below the stored recovery point that comes with each log.
+    /// Notes that `log` is about to remove its segments from `offset` on.
+    pub(crate) fn cancel_from(&mut self, log: &Log, offset: Offset) -> Result<(), StorageError> {
+        let id = (log.topic_id, log.partition.partition);
+        let Some(segments) = self.entries.get_mut(&id) else { return Ok(()) };
+        if segments.iter().all(|segment| segment.base < offset) {
+            return Ok(());
+        }
+        segments.retain(|segment| segment.base < offset);
+
+        let cancellation = NewSegment { base: Offset(!offset.0.max(0)), first_crc: 0 };
+        match self.append(&encode(id, cancellation)) {
+            Err(StorageError::Full { .. }) => self.remove_file(),
+            other => other,
+        }
+    }
+
+    /// Removes the entries below the stored recovery point that comes with each log, and those
+    /// after its end, whose loss its manifest has by now.
     pub(crate) fn remove_listed<'a>(
         &mut self,
         logs: impl Iterator<Item = (&'a Arc<Log>, Offset)>,
@@ -97,7 +125,8 @@ impl NewSegments {
             let id = (log.topic_id, log.partition.partition);
             let Some(mut segments) = unseen.remove(&id) else { continue };
 
-            segments.retain(|segment| segment.base >= recovery_point);
+            let unlisted = recovery_point..=log.log_end_offset();
+            segments.retain(|segment| unlisted.contains(&segment.base));
             if !segments.is_empty() {
                 self.entries.insert(id, segments);
             }
@@ -124,20 +153,24 @@ impl NewSegments {
             return Ok(());
         }
 
-        self.file.close();
-        self.file.disk().remove(self.file.path())?;
-        self.size = 0;
-
+        self.remove_file()?;
         if bytes.is_empty() {
             return Ok(());
         }
         // A part of the entries could lack the one that replaces another.
         let written = self.append(&bytes);
         if written.is_err() {
-            self.file.close();
-            self.file.disk().remove(self.file.path())?;
+            self.remove_file()?;
         }
         written
+    }
+
+    fn remove_file(&mut self) -> Result<(), StorageError> {
+        self.file.close();
+        self.file.disk().remove(self.file.path())?;
+
+        self.size = 0;
+        Ok(())
     }
 
     fn append(&mut self, bytes: &[u8]) -> Result<(), StorageError> {

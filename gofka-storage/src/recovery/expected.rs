@@ -14,7 +14,7 @@ use crate::damage::FirstBatches;
 use crate::error::StorageError;
 use crate::index::TxnChecksum;
 use crate::log::LogLocation;
-use crate::manifest::Manifest;
+use crate::manifest::{Manifest, end_of_new};
 use crate::names;
 use crate::segment::{Expected, Segment};
 use crate::truncated_records;
@@ -206,6 +206,13 @@ impl FoundFiles<'_> {
             }
         }
         Ok(lost_last)
+    }
+
+    /// How far the log had come at least, if the segment that it began last is missing.
+    pub(super) fn end_of_missing(&self, known: &FirstBatches<'_>) -> Option<Offset> {
+        let after_last = self.segments.last().map(|last| last.base.plus(1));
+
+        end_of_new(known.new).filter(|end| Some(*end) > after_last)
     }
 
     pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {

@@ -86,6 +86,7 @@ pub(crate) fn load_files(
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
+    let missing_end = found.end_of_missing(&first_batches);
 
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
@@ -101,7 +102,7 @@ pub(crate) fn load_files(
             found.apply_indexes(before.start)?;
         }
     }
-    durable_end = durable_end.max(journal.end_offset());
+    durable_end = durable_end.max(journal.end_offset()).max(missing_end.unwrap_or_default());
     if let Some(base) = lost_last {
         durable_end = durable_end.max(base.plus(1));
     }

@@ -183,6 +183,51 @@ fn the_newest_entry_for_a_new_segment_counts_until_a_checkpoint() {
 }
 
 #[test]
+fn a_missing_segment_that_began_just_before_a_kill_counts_as_lost() {
+    for config in [config(), compacted()] {
+        for first_missing in 0..4 {
+            let home = killed_early_with(config.clone(), "values");
+            for (_, file) in &segments(&home)[first_missing..] {
+                fs::remove_file(file).unwrap();
+            }
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.log.log_end_offset(), Offset(10 * first_missing as i64));
+            assert_eq!(replica.log.lost_end(), Some(Offset(31)));
+        }
+    }
+}
+
+#[test]
+fn a_missing_directory_that_began_just_before_a_kill_counts_as_lost() {
+    let home = killed_early("values");
+    fs::remove_dir_all(home.log_dir()).unwrap();
+
+    let replica = Replica::open(home);
+    replica.dirs.note_missing(&replica.log, NOW);
+    assert_eq!(replica.log.lost_end(), Some(Offset(31)));
+}
+
+#[test]
+fn a_segment_that_the_log_has_removed_itself_is_not_lost() {
+    let truncate = |replica: &Replica| replica.dirs.truncate(&replica.log, Offset(15), NOW);
+    let restart =
+        |replica: &Replica| replica.dirs.truncate_fully_and_start_at(&replica.log, Offset(15), NOW);
+
+    for remove in [truncate, restart] {
+        let replica = Replica::open(Home::in_memory(config()));
+        replica.dirs.note_registration(1).unwrap();
+        fill(&replica, "values", 35);
+        remove(&replica).unwrap();
+        let Replica { home, dirs, log } = replica;
+        drop((dirs, log));
+
+        let replica = Replica::open(home);
+        assert_eq!((replica.log.log_end_offset(), replica.log.lost_end()), (Offset(15), None));
+    }
+}
+
+#[test]
 fn an_entry_that_a_power_loss_may_have_left_behind_removes_nothing() {
     let other = with_records(config(), "theirs", 35).stop();
     let home = killed_early("values");
