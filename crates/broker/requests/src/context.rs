@@ -19,6 +19,7 @@ use gofka_wire::ApiKey;
 use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
 
+use crate::records::produce::RefusedBatches;
 use crate::{AllowedTopics, Cost, Mute, Outcome, Reply, UnacknowledgedWrites, WorkTime};
 
 /// Who may connect to a listener, and so which APIs it serves.
@@ -66,6 +67,8 @@ pub struct ConnectionInfo {
     pub next_free_batch_ms: AtomicU64,
     /// Whether a batch of it has been appended.
     pub has_produced: AtomicBool,
+    /// Its last batches that got a retriable error.
+    pub refused_batches: RefusedBatches,
     /// Until when the connection is throttled.
     pub mute: Mute,
     /// The time that has not been charged to the `request_percentage` quota yet.
@@ -94,6 +97,7 @@ impl ConnectionInfo {
             backlog_usage: Usage::default(),
             next_free_batch_ms: 0.into(),
             has_produced: false.into(),
+            refused_batches: RefusedBatches::default(),
             mute: Mute::default(),
             work_time: WorkTime::default(),
             has_password: false.into(),

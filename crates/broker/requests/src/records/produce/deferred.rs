@@ -88,9 +88,14 @@ pub(super) async fn append(
     let is_many = validated.len() >= MANY;
     let append = || {
         for (verdict, Deferred { entry, data, at }) in validated {
-            response.responses[at.0].partition_responses[at.1] = match verdict {
-                Ok(()) => work.append_at(Ok(&entry), data, at),
-                Err(refused) => work.failure(refused, Offset::NONE).with_index(data.index),
+            let topic = &mut response.responses[at.0];
+            topic.partition_responses[at.1] = match verdict {
+                Ok(()) => work.append_at(Ok(&entry), topic, data, at),
+                Err(refused) => {
+                    let records = data.records.unwrap_or_default();
+                    work.refusals.add(topic, data.index, &records, refused.error);
+                    work.failure(refused, Offset::NONE).with_index(data.index)
+                }
             };
         }
     };
@@ -108,7 +113,8 @@ pub(super) async fn append(
         if work.acks == 1 && broker.partitions.may_be_replaced() {
             work.one = AcksOne::All;
         }
-        response.responses[at.0].partition_responses[at.1] = work.append_at(Ok(&entry), data, at);
+        let topic = &mut response.responses[at.0];
+        topic.partition_responses[at.1] = work.append_at(Ok(&entry), topic, data, at);
     }
     Ok(())
 }

@@ -8,6 +8,7 @@
 //! connection, as in Kafka. A batch is stored unchanged or refused; partitions do not affect each
 //! other. A transactional batch is appended once the partition is part of the transaction
 //! (`transaction.rs`). `deferred.rs` covers a new leader, `schema.validation` and back-pressure.
+//! A batch that directly follows one with a retriable error gets that error too (`refused.rs`).
 //! Versions 0-2 are advertised, since older librdkafka looks for them, but the dispatch responds to
 //! them with UNSUPPORTED_VERSION.
 //!
@@ -21,6 +22,7 @@
 mod back_pressure;
 mod deferred;
 mod leaders;
+mod refused;
 mod request;
 mod transaction;
 mod waiting;
@@ -29,6 +31,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bytes::Bytes;
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{Offset, PartitionIndex, TopicId};
@@ -46,6 +49,8 @@ use kafka_protocol::messages::produce_response::{
 };
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
+use refused::Refusals;
+pub use refused::RefusedBatches;
 use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
 use transaction::InTransaction;
 use waiting::{Waiting, wait};
@@ -108,6 +113,7 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
         return Outcome::Close;
     }
     context.connection.has_produced.store(work.has_produced, Ordering::Relaxed);
+    context.connection.refused_batches.keep(&mut work.refusals);
     if work.lacked_memory {
         context.note_shortage(Resource::Memory, 1);
     }
@@ -165,6 +171,7 @@ struct Work {
     lacked_memory: bool,
     /// The connection has had a batch appended.
     has_produced: bool,
+    refusals: Refusals,
 }
 
 impl Work {
@@ -181,6 +188,7 @@ impl Work {
             missed_leader: false,
             lacked_memory: false,
             has_produced: context.connection.has_produced.load(Ordering::Relaxed),
+            refusals: context.connection.refused_batches.take(),
         }
     }
 
@@ -226,7 +234,7 @@ impl Work {
                     self.deferred.push(deferred::Deferred { entry: entry.clone(), data, at });
                     PartitionProduceResponse::default()
                 }
-                _ => self.append_at(entry, data, at),
+                _ => self.append_at(entry, &answer, data, at),
             };
             answer.partition_responses.push(response);
         }
@@ -237,11 +245,15 @@ impl Work {
     fn append_at(
         &mut self,
         entry: Result<&Arc<TopicEntry>, ErrorCode>,
+        topic: &TopicProduceResponse,
         data: PartitionProduceData,
         at: (usize, usize),
     ) -> PartitionProduceResponse {
         let index = data.index;
-        let mut response = match self.append_partition(entry, data) {
+        let records = data.records.unwrap_or_default();
+        let entry = self.refusals.take_error(topic, index, &records).map_or(entry, Err);
+
+        let mut response = match self.append_partition(entry, index, &records) {
             Ok((partition, appended)) => {
                 self.has_produced = true;
                 if self.waits_for(&partition) {
@@ -250,7 +262,10 @@ impl Work {
                 }
                 self.success(&appended)
             }
-            Err((refused, start)) => self.failure(refused, start),
+            Err((refused, start)) => {
+                self.refusals.add(topic, index, &records, refused.error);
+                self.failure(refused, start)
+            }
         };
         response.index = index;
         response
@@ -266,13 +281,13 @@ impl Work {
     fn append_partition(
         &self,
         entry: Result<&Arc<TopicEntry>, ErrorCode>,
-        data: PartitionProduceData,
+        index: i32,
+        records: &Bytes,
     ) -> Result<(Arc<Partition>, Appended), (BatchRejection, Offset)> {
         let refuse = |code: ErrorCode| (BatchRejection::new(code, ""), Offset::NONE);
         let entry = entry.map_err(refuse)?;
-        let partition = entry.get(PartitionIndex(data.index)).map_err(refuse)?;
-        let records = data.records.unwrap_or_default();
-        let has_the_form = is_one_batch(&records);
+        let partition = entry.get(PartitionIndex(index)).map_err(refuse)?;
+        let has_the_form = is_one_batch(records);
         if !(-1..=1).contains(&self.acks) && has_the_form {
             return Err(refuse(ErrorCode::InvalidRequiredAcks));
         }
@@ -287,7 +302,7 @@ impl Work {
             let seen = seen.map_err(|error| (transaction::rejection(error), Offset::NONE))?;
             options = options.in_transaction(seen);
         }
-        let appended = partition.append(records, options).map_err(|refused| {
+        let appended = partition.append(records.clone(), options).map_err(|refused| {
             // For older versions, the compression codec is checked before the log sees the batch.
             let early = self.version < ZSTD_SINCE && refused.error == ErrorCode::UnknownServerError;
             let told = has_the_form && !early && tells_log_start(refused.error);

@@ -23,6 +23,7 @@ fn work(version: i16) -> Work {
         missed_leader: false,
         lacked_memory: false,
         has_produced: false,
+        refusals: Refusals::default(),
     }
 }
 
@@ -248,6 +249,33 @@ async fn the_log_start_is_told_where_the_log_refuses() {
     assert_eq!(start(9, idempotent(1, 7, 1)), 0);
     assert_eq!(start(4, idempotent(1, 7, 1)), -1);
     assert_eq!(start(9, Bytes::new()), -1);
+}
+
+#[tokio::test]
+async fn batches_behind_a_refused_one_get_its_error_until_it_is_sent_again() {
+    let mut fixture = Fixture::start("page-cache").await;
+    let connection = RefusedBatches::default();
+    let send = |fixture: &Fixture, partition, producer, sequence| {
+        let records = vec![(partition, Some(idempotent(producer, sequence, 2)))];
+        let mut work = Work { refusals: connection.take(), ..work(9) };
+        let map = fixture.partitions.snapshot();
+        let response = work.append_all(&map, request("t", 1, records), |_| true);
+
+        connection.keep(&mut work.refusals);
+        codes(&response).next()
+    };
+
+    let unknown = Some(ErrorCode::UnknownTopicOrPartition);
+    assert_eq!([0, 1].map(|partition| send(&fixture, partition, 7, 0)), [unknown; 2]);
+    fixture.create("t", 1, 3).await;
+
+    assert_eq!([2, 4].map(|sequence| send(&fixture, 0, 7, sequence)), [unknown; 2]);
+    assert_eq!(send(&fixture, 1, 8, 2), None, "another producer");
+    assert_eq!(send(&fixture, 2, 7, 2), None, "another partition");
+    assert_eq!([0, 2, 4, 6].map(|sequence| send(&fixture, 0, 7, sequence)), [None; 4]);
+
+    let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!([10, 12].map(|sequence| send(&fixture, 0, 7, sequence)), [gap; 2]);
 }
 
 #[tokio::test]
