@@ -87,6 +87,11 @@ impl Expected {
     /// The file is from before a compaction, whatever it contains.
     pub(crate) const OTHER: Self = Self { digest: Some(0), ..Self::LONGER };
 
+    /// Whether compaction has written a file of another size than the one that is there.
+    pub(crate) const fn is_of_another_file(self) -> bool {
+        self.size.is_some() && self.digest.is_some()
+    }
+
     pub(crate) fn known_size(self) -> Option<u64> {
         self.size.filter(|size| *size != u64::MAX)
     }

@@ -63,7 +63,7 @@ impl<'a> IntactBatches<'a> {
         // A file from before a compaction can be larger, and still end early.
         let expected = *segment.expected.lock();
         let is_shortened =
-            expected.size.is_some_and(|bytes| size < bytes || expected.digest.is_some());
+            expected.is_of_another_file() || expected.size.is_some_and(|bytes| size < bytes);
 
         Ok(Self {
             segment,

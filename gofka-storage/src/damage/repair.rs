@@ -225,9 +225,9 @@ impl Log {
             });
         }
         let old = std::slice::from_ref(segment);
-        let is_unreplaced =
+        let lacks_replacement =
             !matches!(mode, Mode::Repair) || segment.needs_rewrite.load(Ordering::Relaxed);
-        if is_unreplaced && drops_bytes {
+        if lacks_replacement && drops_bytes {
             let whole = LogTail { offset: segment.base, segments: old, position: 0 };
             if let Err(error) = whole.keep(self.health.disk(), &self.dir) {
                 tracing::warn!(%error, "could not save a copy of the damaged segment");

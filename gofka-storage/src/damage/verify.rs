@@ -257,7 +257,7 @@ impl Log {
     fn is_another_file(&self, expected: Expected, findings: &Findings) -> bool {
         let is_complete = findings.missing.is_empty();
         if let Some(digest) = expected.digest {
-            return expected.size.is_some() || (is_complete && digest != findings.digest);
+            return expected.is_of_another_file() || (is_complete && digest != findings.digest);
         }
 
         (is_complete || findings.has_other_offsets)

@@ -171,7 +171,7 @@ impl Variables {
 
 /// Files for the images of Kafka 3 may have smaller segments than Kafka 4 allows.
 fn raise_segment_bytes(layer: &mut Layer) {
-    const MIN: u64 = 1 << 20;
+    const MIN: i32 = gofka_core::config::SEGMENT_BYTES_MIN;
     let Some(value) = layer.settings.get_mut("log.segment.bytes") else { return };
     if let Ok(bytes @ 1..MIN) = value.trim().parse() {
         *value = MIN.to_string();

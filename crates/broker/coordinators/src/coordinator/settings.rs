@@ -3,8 +3,9 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use gofka_core::config::{ConfigLayers, Setting};
+use gofka_core::config::{ConfigLayers, SEGMENT_BYTES_MIN, Setting};
 use gofka_core::record::Compression;
+use gofka_node::log;
 
 /// The settings of one type of coordinator that are not its state machine's.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,9 +30,16 @@ pub(super) fn number<T: FromStr>(layers: &ConfigLayers<'_>, setting: Setting<i64
     value.unwrap_or_else(|| panic!("{setting} is a number with a default"))
 }
 
-/// The `segment.bytes` of an internal topic, which could not be created with less than 1 MiB.
+/// The `segment.bytes` of an internal topic, raised to the minimum of any topic.
 pub(super) fn segment_bytes(layers: &ConfigLayers<'_>, setting: Setting<i64>) -> String {
-    number::<i32>(layers, setting).max(1 << 20).to_string()
+    let bytes: i32 = number(layers, setting);
+    if bytes < SEGMENT_BYTES_MIN {
+        log::warn!(
+            "{setting} is raised from {bytes} to {SEGMENT_BYTES_MIN}, the minimum of a topic"
+        );
+    }
+
+    bytes.max(SEGMENT_BYTES_MIN).to_string()
 }
 
 /// A setting in milliseconds.

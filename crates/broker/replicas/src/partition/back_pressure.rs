@@ -68,9 +68,9 @@ impl Partition {
     /// Otherwise no producer waits, so that it gets its error and can go to another leader.
     fn can_commit(&self) -> bool {
         let status = self.status();
-        let is_serving = status.leads() && !status.is_isolated() && !status.is_suspended();
+        let is_serving = status.leads() && status.check_serving().is_ok();
 
-        is_serving && !status.is_under_min_isr()
+        is_serving && !status.is_isolated() && !status.is_under_min_isr()
     }
 }
 

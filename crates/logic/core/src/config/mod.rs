@@ -67,3 +67,4 @@ pub use topic::{
     CleanupPolicy, Durability, SchemaRule, ThrottledReplicas, TimestampType, TopicCompression,
     TopicConfig,
 };
+pub use topic_keys::SEGMENT_BYTES_MIN;

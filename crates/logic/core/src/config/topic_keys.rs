@@ -4,6 +4,9 @@
 
 use super::key::{ConfigKey, Kind, Unit};
 
+/// The least `segment.bytes`, as in Kafka 4.
+pub const SEGMENT_BYTES_MIN: i32 = 1 << 20;
+
 /// The values of `durability`.
 pub(super) const DURABILITY: &[&str] = &["auto", "fsync", "page-cache"];
 
@@ -307,7 +310,7 @@ pub(super) const TOPIC: &[ConfigKey] = &[
     ),
     ConfigKey::new(
         "segment.bytes",
-        Kind::Int(1_048_576, i32::MAX),
+        Kind::Int(SEGMENT_BYTES_MIN, i32::MAX),
         Some("1073741824"),
         "The size at which the broker closes a segment and starts a new one.",
     )

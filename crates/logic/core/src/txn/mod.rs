@@ -12,6 +12,7 @@
 
 mod command;
 mod early_adds;
+mod memory;
 mod record;
 mod settings;
 mod shard;

@@ -12,10 +12,10 @@ use super::early_adds::EarlyAdds;
 use super::record::TransactionRecord;
 use super::settings::TransactionSettings;
 use super::transaction::{State, Transaction};
-use super::{PendingReply, Step};
+use super::{PendingReply, Step, memory};
 use crate::coordinator::{Growth, GrowthKind, LogRecord, ReplyTo, StateMachine, Timers, Wait};
 use crate::error::ErrorCode;
-use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId};
+use crate::ids::{Offset, ProducerId, ProducerIdAndEpoch, TransactionalId};
 use crate::time::{MonotonicMs, Now, TimestampMs};
 use crate::topic_name::TRANSACTION_STATE;
 
@@ -25,11 +25,6 @@ const RETURN_TIME: Duration = Duration::from_secs(10);
 
 /// Longest id that a record can hold.
 const ID_BYTES_MAX: usize = 32_000;
-/// The memory of an idle transactional ID, without its name.
-const STORED_BYTES: usize = 400;
-/// The memory of a partition in a transaction, without the name of its topic. It includes the
-/// producer state that the marker will add to that partition.
-const PARTITION_BYTES: usize = 460;
 
 /// The transactions of one partition.
 #[derive(Debug)]
@@ -51,14 +46,6 @@ struct Stored {
     /// Its next transaction was refused its first partitions. That is not in the log.
     is_next_refused: bool,
     at: Offset,
-}
-
-impl Stored {
-    fn memory_bytes(&self) -> usize {
-        let partitions = self.transaction.partitions.iter();
-        let bytes: usize = partitions.map(|one| PARTITION_BYTES + one.topic.as_str().len()).sum();
-        STORED_BYTES + bytes
-    }
 }
 
 /// The outcome of a command.
@@ -114,12 +101,13 @@ impl StateMachine for Shard {
                     known.is_next_refused && known.transaction.state.is_ending()
                 });
                 let stored = Stored { transaction, is_next_refused, at };
-                self.memory_bytes += id_bytes + stored.memory_bytes();
+                self.memory_bytes += id_bytes + memory::bytes_of(&stored.transaction);
                 self.transactions.insert(record.id, stored)
             }
             None => self.transactions.remove(&record.id),
         };
-        self.memory_bytes -= replaced.map_or(0, |replaced| id_bytes + replaced.memory_bytes());
+        self.memory_bytes -=
+            replaced.map_or(0, |replaced| id_bytes + memory::bytes_of(&replaced.transaction));
     }
 
     /// No transaction writes to this topic.
@@ -234,16 +222,7 @@ impl Shard {
             Command::Init(init) if !self.transactions.contains_key(&init.id) => {
                 Some(Growth::new("transactional ID", init.id.as_str(), GrowthKind::NewOwner))
             }
-            Command::Add(add) if !add.only_asks => {
-                let known = self.known(&add.id)?;
-                // The partitions of a transaction that is ending are not those of the next one.
-                let kept = if known.state.is_ending() { 0 } else { known.partitions.len() };
-                let is_new = |one: &&TopicPartition| kept == 0 || !known.partitions.contains(one);
-                let partitions = kept + add.partitions.iter().filter(is_new).count();
-
-                let kind = GrowthKind::Temporary { partitions };
-                (partitions > kept).then(|| Growth::new("transactional ID", add.id.as_str(), kind))
-            }
+            Command::Add(add) if !add.only_asks => memory::growth_by(self.known(&add.id)?, add),
             _ => None,
         }
     }
