@@ -1,16 +1,18 @@
 //! Clients ask for more than the links or the memory of a cluster can give.
 
+use std::fs;
+use std::process::{Command, Stdio};
 use std::thread;
 
-use compat_tests::batch;
 use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
-use compat_tests::process::eventually;
+use compat_tests::process::{Process, eventually};
 use compat_tests::raw::{Client, NONE, Producer};
+use compat_tests::setup::{self, Tool};
 use compat_tests::time_limits::HANG;
-use compat_tests::wire;
+use compat_tests::{batch, paths, shell, wire};
 
 const TOPIC: &str = "orders";
 const LATEST: i64 = -1;
@@ -124,6 +126,117 @@ fn producers_with_acks_1_wait_for_slow_followers() {
     assert!(uncommitted <= 40, "{uncommitted} records are only on the leader");
     assert_eq!(cluster.leader(TOPIC), Some(leader), "{}", cluster.output());
     assert_shortage_is_reported(&cluster.nodes[leader], "replication", "followers cannot keep up");
+}
+
+/// Starts kcat, which writes `count` records of `bytes` each with `acks=all`.
+fn start_kcat(node: &Broker, arguments: &[&str], count: usize, bytes: usize) -> Process {
+    let input = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&input, ("x".repeat(bytes) + "\n").repeat(count)).unwrap();
+
+    let mut kcat = Command::new("kcat");
+    kcat.args(["-P", "-b", &node.bootstrap()]).args(arguments);
+    kcat.stdin(input.reopen().unwrap()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    Process::spawn(&mut kcat, None).expect("kcat starts")
+}
+
+fn assert_delivers(kcat: Process) {
+    let done = shell::end(kcat, "kcat");
+    assert!(done.status.success(), "kcat: {}", done.complaint);
+}
+
+fn streamed_bytes(node: &Broker) -> u64 {
+    let metrics = wire::get(node.http_address(), "/metrics", HANG).expect("metrics");
+    let series = "gofka_replication_streamed_bytes_total ";
+
+    metrics.lines().find_map(|line| line.strip_prefix(series)).expect(series).parse().unwrap()
+}
+
+#[test]
+fn waiting_producers_leave_a_leader_that_is_cut_off() {
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Kcat], 3 * HANG);
+    }
+    let (cluster, leader) = start_with_slow_followers(&[]);
+    let node = &cluster.nodes[leader];
+
+    // No request times out during the test.
+    let settings = ["request.timeout.ms=900000", "socket.timeout.ms=300000", "batch.size=150000"];
+    let mut arguments = vec!["-t", TOPIC];
+    arguments.extend(settings.iter().flat_map(|setting| ["-X", setting]));
+    let kcat = start_kcat(node, &arguments, 50, 100_000);
+
+    let mut client = Client::connect(node.address());
+    assert!(eventually(HANG, || client.offset(TOPIC, 0, LATEST) > 2));
+    cluster.network.as_ref().expect("hosts").isolate(leader);
+
+    assert_delivers(kcat);
+}
+
+#[test]
+fn small_records_pass_a_large_one_on_a_slow_link() {
+    const LARGE_BYTES: usize = 30_000_000;
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Kcat], 3 * HANG);
+    }
+    let (cluster, leader) = start_with_slow_followers(&[("message.max.bytes", "40000000")]);
+    let node = &cluster.nodes[leader];
+    let mut client = Client::connect(node.address());
+
+    assert_eq!(client.create("quiet", 3, &[]), NONE);
+    assert!(cluster.is_in_sync("quiet"), "{}", cluster.output());
+    let quiet = cluster.view("quiet").expect("the topic").partitions;
+    let quiet = quiet.iter().position(|one| one.leader == leader as i32).expect("an even spread");
+
+    // A record that reaches both followers on their streams shows that its partition is streamed.
+    let followers = [1, 2].map(|step| &cluster.nodes[(leader + step) % NODES]);
+    for (topic, partition) in [(TOPIC, 0), ("quiet", quiet as i32)] {
+        assert!(eventually(HANG, || {
+            let before = followers.map(streamed_bytes);
+            client.send(topic, partition, &[b"x"]).0 == NONE
+                && before.iter().zip(followers).all(|(bytes, one)| streamed_bytes(one) > *bytes)
+        }));
+    }
+
+    client.acks = 1;
+    let (error, large_offset) = client.send(TOPIC, 0, &[&vec![b'x'; LARGE_BYTES]]);
+    assert_eq!(error, NONE);
+    assert_delivers(start_kcat(node, &["-t", "quiet", "-p", &quiet.to_string()], 3, 10));
+
+    assert_eq!(client.offset(TOPIC, 0, LATEST), large_offset, "the large record has come first");
+}
+
+#[test]
+fn transactions_that_are_too_wide_can_be_aborted_and_narrow_ones_commit() {
+    const PRODUCERS: usize = 40;
+    Tool::Python.ensure();
+    Tool::Kcat.ensure();
+    let node = Broker::start(Kind::Gofka, &SMALL_STATE);
+    assert_eq!(Client::connect(node.address()).create(TOPIC, 200, &[]), NONE);
+
+    let mut python = Command::new(setup::python());
+    python.arg("-B").arg(paths::clients().join("python/wide_transactions.py"));
+    python.args([&node.bootstrap(), TOPIC, "200", &PRODUCERS.to_string()]);
+    let done = python.output().expect("python runs");
+    assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+
+    let refusals = String::from_utf8(done.stdout).unwrap();
+    assert!((1..PRODUCERS).contains(&refusals.lines().count()), "{refusals}");
+    for refusal in refusals.lines() {
+        // A refused Produce would save nothing, because the abort adds the producer anyway.
+        assert!(refusal.contains("THROTTLING_QUOTA_EXCEEDED"), "{refusal}");
+        assert!(refusal.contains("Failed to add partition"), "{refusal}");
+    }
+
+    let wide = PRODUCERS - refusals.lines().count();
+    let expected =
+        "first\n".repeat(PRODUCERS) + &"wide\n".repeat(wide) + &"narrow\n".repeat(PRODUCERS);
+    let mut kcat = Command::new("kcat");
+    kcat.args(["-C", "-q", "-b", &node.bootstrap(), "-t", TOPIC, "-p", "0"]);
+    kcat.args(["-c", &expected.lines().count().to_string()]);
+    kcat.stdout(Stdio::piped()).stderr(Stdio::piped());
+
+    let read = shell::end(Process::spawn(&mut kcat, None).expect("kcat starts"), "kcat");
+    assert_eq!(read.out, expected);
 }
 
 #[test]

@@ -13,10 +13,15 @@ use crate::decisions::RECOVERY_FEATURE;
 /// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
 const LIMITED_WAITS_LEVEL: i16 = 2;
 /// From this level on, a broker responds to [`crate::PeerApi::Symptoms`] and `ReturnLeaders`,
-/// and knows `TrustPolicy::enforces_acls`.
+/// knows `TrustPolicy::enforces_acls`, and accepts batches in pieces.
 const HANDOVERS_LEVEL: i16 = 3;
 
 impl BrokerImage {
+    /// Whether a replication stream may send it a batch in pieces.
+    pub fn accepts_pieces(&self) -> bool {
+        self.coordinates_handovers()
+    }
+
     pub(crate) fn coordinates_handovers(&self) -> bool {
         self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= HANDOVERS_LEVEL)
     }

@@ -307,6 +307,11 @@ impl Partitions {
         self.inner.backlogs.is_any_busy(self.now().monotonic)
     }
 
+    /// `produce.backlog.max.ms`
+    pub(crate) fn backlog_period(&self) -> std::time::Duration {
+        self.inner.options.settings.backlog_max
+    }
+
     pub(super) fn suspended_flag(&self) -> &AtomicBool {
         &self.inner.has_suspended
     }

@@ -60,6 +60,15 @@ impl Fixture {
         other
     }
 
+    /// Gives a registered broker the features of this release.
+    pub async fn upgrade(&mut self, node: NodeId) {
+        let broker = Arc::make_mut(&mut self.image.brokers).get_mut(&node).unwrap();
+        let levels = (0, gofka_raft::RECOVERY_LEVEL_MAX);
+        Arc::make_mut(broker).features.insert(gofka_raft::RECOVERY_FEATURE.into(), levels);
+
+        self.partitions.apply(Arc::new(self.image.clone())).await;
+    }
+
     /// Takes over the metadata of another broker.
     pub async fn follow(&mut self, other: &Self) {
         self.image = other.image.clone();

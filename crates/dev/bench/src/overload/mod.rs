@@ -64,6 +64,8 @@ enum Scenario {
     LinkAcks1,
     /// The same with acks=all, and a queue of 400 ms in place of 100 ms
     LinkQueue,
+    /// The same with records of 900 kB
+    LinkLarge,
     /// Synced writes to three disks with 10 MB/s and 300 IOPS
     Disk,
     /// TLS and SCRAM on one node with 0.1 cores
@@ -152,6 +154,7 @@ fn measure(options: &Options, scenario: Scenario, kind: Kind) -> Result<Vec<Stri
         Scenario::Link => Resource::Link { waits_for_all: true },
         Scenario::LinkAcks1 => Resource::Link { waits_for_all: false },
         Scenario::LinkQueue => Resource::LinkWithLongQueue,
+        Scenario::LinkLarge => Resource::LinkWithLargeRecords,
         Scenario::Disk => Resource::Disk,
         Scenario::Logins => Resource::Logins,
         Scenario::Copy => return Ok(vec![events::copy(kind)?]),

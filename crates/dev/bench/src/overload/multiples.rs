@@ -20,6 +20,7 @@ pub(super) enum Resource {
     Cpu,
     Link { waits_for_all: bool },
     LinkWithLongQueue,
+    LinkWithLargeRecords,
     Disk,
     Logins,
 }
@@ -31,6 +32,7 @@ impl Resource {
             Self::Link { waits_for_all: true } => "link",
             Self::Link { waits_for_all: false } => "link-acks1",
             Self::LinkWithLongQueue => "link-queue",
+            Self::LinkWithLargeRecords => "link-large",
             Self::Disk => "disk",
             Self::Logins => "logins",
         }
@@ -61,14 +63,19 @@ impl Plan<'_> {
         let clients = if self.resource == Resource::Cpu {
             let flags = vec!["--gzip".to_owned()];
             Clients { bootstrap, partitions: 120, record_bytes: 250_000, flags }
+        } else if self.resource == Resource::LinkWithLargeRecords {
+            Clients { bootstrap, partitions: 6, record_bytes: 900_000, flags: Vec::new() }
         } else {
             Clients { bootstrap, partitions: 36, record_bytes: 60_000, flags: Vec::new() }
         };
         clients.create_topics(3)?;
 
         match self.resource {
-            Resource::Link { .. } | Resource::LinkWithLongQueue => {
-                let queue_ms = if self.resource == Resource::LinkWithLongQueue { 400 } else { 100 };
+            Resource::Link { .. }
+            | Resource::LinkWithLongQueue
+            | Resource::LinkWithLargeRecords => {
+                let queue_ms =
+                    if matches!(self.resource, Resource::Link { .. }) { 100 } else { 400 };
                 for host in 0..NODES {
                     nodes.bed.network().limit_peers(host, "10mbit", queue_ms);
                 }

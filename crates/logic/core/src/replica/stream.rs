@@ -138,7 +138,22 @@ impl Window {
 
     /// How many bytes may be sent now. The first batch may be larger.
     pub fn room(&self) -> u64 {
-        self.limit.saturating_sub(self.sent - self.received)
+        self.limit.saturating_sub(self.in_flight())
+    }
+
+    /// Changes how many bytes may be unconfirmed.
+    pub fn set_limit(&mut self, limit: u64) {
+        self.limit = limit.max(1);
+    }
+
+    /// How many bytes were sent since the stream began.
+    pub fn sent_bytes(&self) -> u64 {
+        self.sent
+    }
+
+    /// How many of them are unconfirmed.
+    pub fn in_flight(&self) -> u64 {
+        self.sent - self.received
     }
 
     /// Notes that `bytes` more were sent.

@@ -50,6 +50,18 @@ pub(super) struct FromLeader {
     pub(super) ended: Vec<Id>,
 }
 
+/// Follows an empty [`FromLeader`] in a frame, and is followed by bytes of one batch. Only
+/// followers that [accept pieces](gofka_raft::BrokerImage::accepts_pieces) get it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Piece {
+    pub(super) id: Id,
+    pub(super) append: Append,
+    /// The size of the batch.
+    pub(super) size: usize,
+    /// Where the bytes are in the batch.
+    pub(super) position: usize,
+}
+
 impl Opening {
     pub fn decode(body: &Bytes) -> io::Result<Self> {
         decode(body).map(|(opening, _)| opening)

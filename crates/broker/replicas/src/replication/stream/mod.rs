@@ -7,6 +7,7 @@
 
 mod handover;
 mod messages;
+mod pieces;
 mod receiver;
 #[cfg(test)]
 mod receiver_tests;
@@ -14,6 +15,7 @@ mod sender;
 mod subscribed;
 #[cfg(test)]
 mod tests;
+mod window_size;
 
 pub(super) use handover::Handover;
 pub use messages::Opening;

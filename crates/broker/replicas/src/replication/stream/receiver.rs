@@ -23,7 +23,9 @@ use gofka_node::transport::Duplex;
 use tokio::time::{sleep, timeout};
 
 use super::handover::{Changes, Handover};
-use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use super::messages::{self, FromFollower, FromLeader, Id, Opening, Piece};
+use super::pieces::JoinedBatch;
+use super::window_size::WINDOW_BYTES_MIN;
 use crate::partition::Followed;
 use crate::replication::apply::{Work, apply};
 use crate::replication::assigned::Follower;
@@ -32,6 +34,9 @@ use crate::replication::options::{ANSWER_LIMIT, ReplicationOptions};
 /// A stream whose heartbeat is this late is given up. By default that happens before the leader
 /// removes the follower from the ISR, so the follower never subscribes again on a dead connection.
 const HEARTBEAT_DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// This many received bytes are reported at once, so that a sync does not look like a full link.
+const UNREPORTED_BYTES_MAX: u64 = WINDOW_BYTES_MIN / 2;
 
 /// How long a leader may send nothing, by `replica.fetch.wait.max.ms`.
 pub(super) fn silence_max(wait_max: Duration) -> Duration {
@@ -79,6 +84,8 @@ struct Receiver<'a> {
     next: FromFollower,
     /// Whether `next` has to be sent.
     is_due: bool,
+    reported_bytes: u64,
+    joined: JoinedBatch,
 }
 
 struct Subscribed {
@@ -89,8 +96,16 @@ struct Subscribed {
 
 impl<'a> Receiver<'a> {
     fn new(options: &'a ReplicationOptions, handover: &'a Handover) -> Self {
-        let (subscriptions, syncing, next) = Default::default();
-        Self { options, handover, subscriptions, syncing, next, is_due: false }
+        Self {
+            options,
+            handover,
+            subscriptions: HashMap::new(),
+            syncing: FuturesUnordered::new(),
+            next: FromFollower::default(),
+            is_due: false,
+            reported_bytes: 0,
+            joined: JoinedBatch::default(),
+        }
     }
 
     /// Runs until no partition is left.
@@ -140,6 +155,7 @@ impl<'a> Receiver<'a> {
     fn take_message(&mut self) -> Vec<u8> {
         let message = messages::encode(&self.next);
         let received_bytes = self.next.received_bytes;
+        self.reported_bytes = received_bytes;
         (self.next, self.is_due) = (FromFollower { received_bytes, ..Default::default() }, false);
         message
     }
@@ -173,11 +189,30 @@ impl<'a> Receiver<'a> {
     }
 
     async fn take_frame(&mut self, frame: &Bytes) -> io::Result<()> {
-        let (message, mut rest): (FromLeader, _) = messages::decode(frame)?;
-        let (mut work, mut appends) = (Vec::new(), Vec::new());
+        let (message, rest): (FromLeader, _) = messages::decode(frame)?;
         self.is_due |= message.is_empty();
-        self.next.received_bytes += rest.len() as u64;
-        self.options.streamed_bytes.inc_by(rest.len() as u64);
+        if !message.is_empty() || rest.is_empty() {
+            self.count_received(&rest);
+            return self.take_appends(message, rest).await;
+        }
+
+        let (piece, bytes): (Piece, _) = messages::decode(&rest)?;
+        self.count_received(&bytes);
+        let Some(batch) = self.joined.add(&piece, &bytes)? else { return Ok(()) };
+
+        let appends = vec![(piece.id, piece.append, batch.len())];
+        self.take_appends(FromLeader { appends, ended: Vec::new() }, batch).await
+    }
+
+    fn count_received(&mut self, records: &Bytes) {
+        self.next.received_bytes += records.len() as u64;
+        self.options.streamed_bytes.inc_by(records.len() as u64);
+
+        self.is_due |= self.next.received_bytes - self.reported_bytes >= UNREPORTED_BYTES_MAX;
+    }
+
+    async fn take_appends(&mut self, message: FromLeader, mut rest: Bytes) -> io::Result<()> {
+        let (mut work, mut appends) = (Vec::new(), Vec::new());
         for (id, append, bytes) in message.appends {
             if bytes > rest.len() {
                 return Err(messages::invalid());

@@ -2,7 +2,8 @@
 //! in the follower's acknowledgements.
 //!
 //! Started by the internal listener. The next frame is read only when the socket has taken the last
-//! one and the window has room, so a slow follower costs at most one frame of memory.
+//! one and the window has room, so a slow follower costs at most one frame of memory, and
+//! one batch that is sent in pieces.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -19,7 +20,9 @@ use gofka_wire::Part;
 use tokio::time::Instant;
 
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use super::pieces::SplitBatch;
 use super::subscribed::Subscribed;
+use super::window_size::WindowSize;
 use crate::partition::{
     Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, part_of,
 };
@@ -40,11 +43,14 @@ pub async fn lead(
 ) -> io::Result<()> {
     let now = timer_now();
     let wait_max = opening.wait_max.max(HEARTBEAT_INTERVAL_MIN);
+    let size = window_size(&opening, &partitions);
     let mut sender = Sender {
         connection,
         opening: Opening { wait_max, ..opening },
         subscribed: Subscribed::new((opening.replica, opening.broker_epoch), partitions),
-        window: Window::new(opening.window_bytes),
+        window: Window::new(size.as_ref().map_or(opening.window_bytes, WindowSize::bytes)),
+        size,
+        split: None,
         records_sent_at: now,
         heartbeat_at: now + wait_max,
         heard_at: now,
@@ -57,7 +63,7 @@ pub async fn lead(
                 let (message, _): (FromFollower, _) = messages::decode(&frame)?;
                 let now = clock.stopwatch();
                 sender.heard_at = now.on_timer();
-                sender.window.received(message.received_bytes);
+                sender.note_received(message.received_bytes);
                 sender.subscribed.take(clock.monotonic_at(now), message);
             }
             Next::Send => sender.send().await?,
@@ -67,11 +73,24 @@ pub async fn lead(
     }
 }
 
+/// `None` if the window is fixed, and batches are sent whole.
+fn window_size(opening: &Opening, partitions: &Partitions) -> Option<WindowSize> {
+    let period = partitions.backlog_period();
+    let image = partitions.applied().borrow().clone();
+    let follower = image.brokers.get(&opening.replica)?;
+
+    let accepts_pieces = follower.epoch == opening.broker_epoch.0 && follower.accepts_pieces();
+    (accepts_pieces && !period.is_zero())
+        .then(|| WindowSize::new(period, opening.window_bytes.max(1)))
+}
+
 struct Sender {
     connection: Duplex,
     opening: Opening,
     subscribed: Subscribed,
     window: Window,
+    size: Option<WindowSize>,
+    split: Option<SplitBatch>,
     records_sent_at: Instant,
     heartbeat_at: Instant,
     heard_at: Instant,
@@ -83,6 +102,15 @@ enum Next {
     Take(Bytes),
     Send,
     Heartbeat,
+}
+
+/// What has become of the next records of a partition.
+enum Added {
+    /// They are in the frame, or there are none.
+    Whole,
+    /// They are sent in pieces.
+    Split,
+    NoRoom,
 }
 
 /// A message that is being put together.
@@ -103,7 +131,8 @@ impl Sender {
         if is_flushed {
             self.subscribed.handle_changes(cx);
             let Subscribed { ready, committed, ended, .. } = &self.subscribed;
-            let is_urgent = !ended.is_empty() || (!ready.is_empty() && self.window.room() > 0);
+            let has_records = !ready.is_empty() || self.split.is_some();
+            let is_urgent = !ended.is_empty() || (has_records && self.window.room() > 0);
             // Under steady traffic, the next records take the high watermark along.
             let commits_due_at = self.records_sent_at + COMMIT_NEWS_WAIT;
             if is_urgent
@@ -128,17 +157,61 @@ impl Sender {
         self.connection.push(&messages::encode(&FromLeader::default()), Vec::new())
     }
 
-    /// Queues one frame, in which the partitions take turns.
+    fn note_sent(&mut self, bytes: usize) {
+        self.window.sent(bytes as u64);
+        self.records_sent_at = timer_now();
+        self.heartbeat_at = self.records_sent_at + self.opening.wait_max;
+
+        if let Some(size) = &mut self.size {
+            size.sent(self.records_sent_at, self.window.sent_bytes(), self.window.in_flight());
+        }
+    }
+
+    fn note_received(&mut self, total: u64) {
+        self.window.received(total);
+
+        if let Some(size) = &mut self.size {
+            size.received(self.heard_at, total);
+            self.window.set_limit(size.bytes());
+        }
+    }
+
+    fn piece_bytes(&self) -> usize {
+        let bytes = self.size.as_ref().map_or(u64::MAX, WindowSize::piece_bytes);
+        usize::try_from(bytes).unwrap_or(usize::MAX).min(INLINE_BYTES_MAX)
+    }
+
+    /// Beside a split batch, the other partitions get as much as one of its pieces.
+    fn frame_bytes_max(&self) -> usize {
+        match usize::try_from(self.window.room()).unwrap_or(usize::MAX) {
+            1.. if self.split.is_some() => self.piece_bytes(),
+            room => room.min(INLINE_BYTES_MAX),
+        }
+    }
+
     async fn send(&mut self) -> io::Result<()> {
-        let room = usize::try_from(self.window.room()).unwrap_or(usize::MAX).min(INLINE_BYTES_MAX);
+        let has_room = self.window.room() > 0;
+        self.send_frame().await?;
+
+        if has_room { self.send_piece() } else { Ok(()) }
+    }
+
+    /// Queues one frame, in which the partitions take turns.
+    async fn send_frame(&mut self) -> io::Result<()> {
         let mut frame = Frame::default();
         let mut served = Vec::new();
-        while frame.bytes < room
+        while frame.bytes < self.frame_bytes_max()
             && let Some(&id) = self.subscribed.ready.front()
-            && self.add_records(&mut frame, id, room).await
         {
-            served.extend(self.subscribed.ready.pop_front());
+            match (self.add_records(&mut frame, id).await, &mut self.split) {
+                (Added::Whole, _) => served.push(id),
+                (Added::Split, _) => {}
+                (Added::NoRoom, Some(split)) if frame.bytes == 0 => split.waiting.push(id),
+                (Added::NoRoom, _) => break,
+            }
+            self.subscribed.ready.pop_front();
         }
+
         for id in std::mem::take(&mut self.subscribed.committed) {
             self.add_high_watermark(&mut frame, id);
         }
@@ -146,10 +219,9 @@ impl Sender {
             self.subscribed.list(id);
         }
         frame.message.ended = std::mem::take(&mut self.subscribed.ended);
+
         if frame.bytes > 0 {
-            self.window.sent(frame.bytes as u64);
-            self.records_sent_at = timer_now();
-            self.heartbeat_at = self.records_sent_at + self.opening.wait_max;
+            self.note_sent(frame.bytes);
         }
         if frame.message.is_empty() {
             return Ok(());
@@ -157,35 +229,76 @@ impl Sender {
         self.connection.push(&messages::encode(&frame.message), frame.records)
     }
 
-    /// Adds the next records of a partition. False if they have to wait for the next frame.
-    async fn add_records(&mut self, frame: &mut Frame, id: Id, room: usize) -> bool {
-        let Some(entry) = self.subscribed.get(id) else { return true };
+    /// Queues the next piece of the split batch, unless its subscription has ended.
+    fn send_piece(&mut self) -> io::Result<()> {
+        let Some(mut split) = self.split.take() else { return Ok(()) };
+        let id = split.id();
+
+        // A broker that has lost the leadership may have truncated the file.
+        let entry = self.subscribed.get(id);
+        let leads =
+            entry.is_some_and(|one| one.partition.check_leader(one.subscription.epoch).is_ok());
+        if leads && let Some((piece, bytes)) = split.next_piece(self.piece_bytes()) {
+            self.note_sent(bytes.len());
+            self.connection
+                .push(&messages::encode(&(FromLeader::default(), piece)), vec![bytes])?;
+        }
+        if leads && !split.is_sent() {
+            self.split = Some(split);
+            return Ok(());
+        }
+
+        for waiting in split.waiting.into_iter().rev() {
+            self.subscribed.ready.push_front(waiting);
+        }
+        if let Some(entry) = self.subscribed.get(id) {
+            entry.listed = Unsent::Nothing;
+        }
+        self.subscribed.list(id);
+        Ok(())
+    }
+
+    /// Adds the next records of a partition.
+    async fn add_records(&mut self, frame: &mut Frame, id: Id) -> Added {
+        let room = self.frame_bytes_max() - frame.bytes;
+        let Some(entry) = self.subscribed.get(id) else { return Added::Whole };
         let (partition, from) = (&entry.partition, entry.subscription.next_offset());
         let request = ReadRequest {
             from,
-            max_bytes: (room - frame.bytes).min(self.opening.partition_bytes),
+            max_bytes: room.min(self.opening.partition_bytes),
             isolation: Isolation::Everything,
-            at_least_one_batch: frame.bytes == 0,
+            at_least_one_batch: frame.bytes == 0 && self.split.is_none(),
         };
+
         // A broker that has lost the leadership meanwhile may have read another leader's records.
         let may_send = |_: &PartitionRead| {
             partition.check_leader(entry.subscription.epoch).is_ok()
                 && !partition.is_throttled_for(self.opening.replica)
         };
-        match read(partition, request).await.filter(may_send) {
-            Some(read) if !read.records.is_empty() || from >= read.log_end_offset => {
-                let (next, bytes) = (read.next_offset.max(from), read.records.len());
-                let append =
-                    entry.subscription.send(read.log_start_offset, read.high_watermark, next);
-                entry.listed = Unsent::Nothing;
-                frame.message.appends.push((id, append, bytes));
-                frame.records.push(part_of(&read.records));
-                frame.bytes += bytes;
+        let read = match read(partition, request).await.filter(may_send) {
+            Some(read) if !read.records.is_empty() || from >= read.log_end_offset => read,
+            Some(_) if !request.at_least_one_batch => return Added::NoRoom,
+            _ => {
+                self.subscribed.end(id);
+                return Added::Whole;
             }
-            Some(_) if !request.at_least_one_batch => return false,
-            _ => self.subscribed.end(id),
+        };
+
+        let next = read.next_offset.max(from);
+        let append = entry.subscription.send(read.log_start_offset, read.high_watermark, next);
+        let bytes = read.records.len();
+        let is_large = |size: &WindowSize| bytes as u64 > 2 * size.piece_bytes();
+        if bytes > request.max_bytes && self.size.as_ref().is_some_and(is_large) {
+            // The partition stays listed, so that nothing else is sent for it meanwhile.
+            self.split = Some(SplitBatch::new(id, append, part_of(&read.records)));
+            return Added::Split;
         }
-        true
+
+        entry.listed = Unsent::Nothing;
+        frame.message.appends.push((id, append, bytes));
+        frame.records.push(part_of(&read.records));
+        frame.bytes += bytes;
+        Added::Whole
     }
 
     fn add_high_watermark(&mut self, frame: &mut Frame, id: Id) {

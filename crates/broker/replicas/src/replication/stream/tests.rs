@@ -13,7 +13,9 @@ use gofka_node::transport::Duplex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
-use super::messages::{self, FromFollower, FromLeader, Id, Opening};
+use super::messages::{self, FromFollower, FromLeader, Id, Opening, Piece};
+use super::pieces::JoinedBatch;
+use super::window_size::WINDOW_BYTES_MIN;
 use crate::partition::testing::{EPOCH, Fixture, NODE, NOW, batch};
 use crate::partition::{AppendOptions, Partition};
 
@@ -45,6 +47,7 @@ fn append(partition: &Arc<Partition>) {
 struct Peer {
     connection: Duplex,
     received_bytes: u64,
+    joined: JoinedBatch,
     is_trusted: Arc<AtomicBool>,
     leader: JoinHandle<std::io::Result<()>>,
 }
@@ -67,8 +70,13 @@ impl Peer {
         let served = Duplex::new(Arc::new(accepted), move || trust.load(Ordering::SeqCst));
         let lead = super::lead(served, opening, leader.partitions.clone(), Clock::start());
         let connection = Duplex::new(Arc::new(socket), || true);
-        let mut peer =
-            Self { connection, received_bytes: 0, is_trusted, leader: tokio::spawn(lead) };
+        let mut peer = Self {
+            connection,
+            received_bytes: 0,
+            joined: JoinedBatch::default(),
+            is_trusted,
+            leader: tokio::spawn(lead),
+        };
         let subscribed = vec![(ID, leader.partition(0).id(), here)];
         peer.send(FromFollower { subscribed, ..FromFollower::default() }).await;
         peer
@@ -88,9 +96,28 @@ impl Peer {
 
     async fn receive(&mut self) -> FromLeader {
         let frame = tokio::time::timeout(HANG, poll_fn(|cx| self.connection.poll_receive(cx)));
-        let (message, records) = messages::decode(&frame.await.unwrap().unwrap()).unwrap();
+        let (mut message, mut records): (FromLeader, _) =
+            messages::decode(&frame.await.unwrap().unwrap()).unwrap();
+
+        if message.is_empty() && !records.is_empty() {
+            let piece: Piece;
+            (piece, records) = messages::decode(&records).unwrap();
+            let batch = self.joined.add(&piece, &records).unwrap();
+            message.appends.extend(batch.map(|batch| (piece.id, piece.append, batch.len())));
+        }
         self.received_bytes += records.len() as u64;
         message
+    }
+
+    /// Confirms each frame until the next append is complete.
+    async fn confirm_until_append(&mut self) -> (Id, usize) {
+        loop {
+            let message = self.receive().await;
+            self.send(FromFollower::default()).await;
+            if let Some((id, _, bytes)) = message.appends.first() {
+                return (*id, *bytes);
+            }
+        }
     }
 
     /// The next message that is no heartbeat.
@@ -153,6 +180,66 @@ async fn a_full_window_holds_up_only_its_own_follower() {
     slow.acknowledge(3).await;
     let Append { from, next, .. } = slow.next_append().await;
     assert_eq!((from, next), (Offset(3), Offset(6)));
+}
+
+/// A leader of three partitions, and a follower that has had one window of a large batch of the
+/// first. The second has such a batch too. Returns the size of each.
+async fn with_split_batch() -> (Fixture, Peer, usize) {
+    let mut leader = Fixture::start("page-cache").await;
+    leader.register(&NODES).await;
+    leader.upgrade(NodeId(2)).await;
+    leader.create("t", 1, 3).await;
+    for index in 0..3 {
+        leader.change(index, |one| (one.replicas, one.isr) = (NODES.into(), NODES.into())).await;
+    }
+
+    let large = batch(4_000);
+    assert!(large.len() as u64 > WINDOW_BYTES_MIN);
+    for index in [0, 1] {
+        leader.partition(index).append(large.clone(), AppendOptions::client(NOW, true)).unwrap();
+    }
+
+    let mut peer = Peer::subscribe(&leader, 2, WINDOW_BYTES_MIN / 2, EMPTY).await;
+    let subscribed = [1, 2].map(|index| (Id(index as u64), leader.partition(index).id(), EMPTY));
+    peer.send(FromFollower { subscribed: subscribed.into(), ..FromFollower::default() }).await;
+    while peer.received_bytes < WINDOW_BYTES_MIN / 2 {
+        assert!(peer.receive().await.is_empty());
+    }
+    peer.hears_nothing().await;
+    assert_eq!(peer.received_bytes, WINDOW_BYTES_MIN / 2);
+
+    (leader, peer, large.len())
+}
+
+#[tokio::test]
+async fn small_batches_pass_large_ones_that_do_not_fit_the_window() {
+    let (leader, mut peer, large) = with_split_batch().await;
+    append(&leader.partition(0));
+    append(&leader.partition(2));
+
+    let small = batch(1).len();
+    for expected in [(Id(2), small), (ID, large), (ID, small), (Id(1), large)] {
+        assert_eq!(peer.confirm_until_append().await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_split_batch_ends_with_its_epoch() {
+    let (mut leader, mut peer, large) = with_split_batch().await;
+    leader.change(0, |partition| partition.leader_epoch.0 += 1).await;
+
+    assert_eq!(peer.news().await.ended, [ID]);
+    assert_eq!(peer.confirm_until_append().await, (Id(1), large));
+}
+
+#[tokio::test]
+async fn a_follower_with_an_earlier_release_gets_whole_batches() {
+    let leader = leader().await;
+    let large = batch(4_000);
+    leader.partition(0).append(large.clone(), AppendOptions::client(NOW, true)).unwrap();
+
+    let mut peer = Peer::subscribe(&leader, 2, WINDOW_BYTES_MIN / 2, EMPTY).await;
+    assert_eq!(peer.news().await.appends[0].2, large.len());
 }
 
 #[tokio::test]

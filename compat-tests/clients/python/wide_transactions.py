@@ -1,0 +1,39 @@
+"""Tries transactions in all partitions, then commits narrow ones. Prints each refusal."""
+
+import sys
+
+from confluent_kafka import KafkaException, Producer
+
+TIMEOUT_S = 50
+BOOTSTRAP, TOPIC, PARTITIONS, PRODUCERS = sys.argv[1:]
+
+
+def commit(producer: Producer, value: bytes, partitions: int) -> None:
+    producer.begin_transaction()
+    for partition in range(partitions):
+        producer.produce(TOPIC, value, partition=partition)
+    producer.commit_transaction(TIMEOUT_S)
+
+
+def main() -> None:
+    settings = {"bootstrap.servers": BOOTSTRAP, "log_level": "0"}
+    names = [f"writer-{number}" for number in range(int(PRODUCERS))]
+    producers = [Producer({**settings, "transactional.id": name}) for name in names]
+    for producer in producers:
+        producer.init_transactions(TIMEOUT_S)
+        producer.list_topics(TOPIC, TIMEOUT_S)
+        commit(producer, b"first", 1)
+
+    for producer in producers:
+        try:
+            commit(producer, b"wide", int(PARTITIONS))
+        except KafkaException as refusal:
+            print(refusal)
+            producer.abort_transaction(TIMEOUT_S)
+
+    for producer in producers:
+        commit(producer, b"narrow", 3)
+
+
+if __name__ == "__main__":
+    main()
