@@ -118,11 +118,6 @@ impl Log {
         let active = self
             .segment_for(writer, config, batches, size)
             .map_err(|error| self.health.judge_write(error))?;
-        if active.size() == 0 {
-            let segment = NewSegment { base: active.base, first_crc: first.header.crc };
-            let noted = self.health.new_segments().add(self, segment);
-            noted.map_err(|error| self.health.judge_write(error))?;
-        }
 
         let mut slices = Vec::with_capacity(2 * batches.len());
         for batch in batches {
@@ -137,6 +132,11 @@ impl Log {
             self.preallocate(&active, active.size() + size, u64::from(config.segment_bytes));
         }
         active.write(&mut slices).map_err(|error| self.health.judge_write(error))?;
+        if active.size() == 0 {
+            let segment = NewSegment { base: active.base, first_crc: first.header.crc };
+            let noted = self.health.new_segments().add(self, segment);
+            noted.map_err(|error| self.health.judge_write(error))?;
+        }
         writer.growth.first_append.get_or_insert(now);
         self.enter(writer, &active, batches, config, now)?;
         self.published.size.fetch_add(size, Ordering::Relaxed);

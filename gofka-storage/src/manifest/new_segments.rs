@@ -1,7 +1,7 @@
 //! `.gofka_new_segments`: the first batch of each segment that the segment list lacks so far.
 //!
-//! An append adds the entry before it writes that batch, and a checkpoint removes it. The file is
-//! never synced, so after a power loss an entry can describe a segment that was truncated. A
+//! An append adds the entry after it has written that batch, and a checkpoint removes it. The file
+//! is never synced, so after a power loss an entry can describe a segment that was truncated. A
 //! negative base offset `!offset` cancels the log's earlier entries from `offset` on.
 //!
 //! ```text
@@ -85,13 +85,12 @@ impl NewSegments {
         Ok(found)
     }
 
-    /// Notes the batch that `log` is about to write to an empty segment.
+    /// Notes the batch that `log` has written to an empty segment.
     pub(crate) fn add(&mut self, log: &Log, segment: NewSegment) -> Result<(), StorageError> {
         let id = (log.topic_id, log.partition.partition);
-        self.append(&encode(id, segment))?;
-
         self.entries.entry(id).or_default().push(segment);
-        Ok(())
+
+        self.append_entry(id, segment)
     }
 
     /// Notes that `log` is about to remove its segments from `offset` on.
@@ -104,8 +103,13 @@ impl NewSegments {
         segments.retain(|segment| segment.base < offset);
 
         let cancellation = NewSegment { base: Offset(!offset.0.max(0)), first_crc: 0 };
-        match self.append(&encode(id, cancellation)) {
-            Err(StorageError::Full { .. }) => self.remove_file(),
+        self.append_entry(id, cancellation)
+    }
+
+    /// Without space or a descriptor, the file is removed, because its entries would be outdated.
+    fn append_entry(&mut self, id: LogId, segment: NewSegment) -> Result<(), StorageError> {
+        match self.append(&encode(id, segment)) {
+            Err(error) if error.is_transient() => self.remove_file(),
             other => other,
         }
     }
@@ -116,7 +120,7 @@ impl NewSegments {
         &mut self,
         logs: impl Iterator<Item = (&'a Arc<Log>, Offset)>,
     ) -> Result<(), StorageError> {
-        if self.size == 0 {
+        if self.size == 0 && self.entries.is_empty() {
             return Ok(());
         }
 

@@ -14,7 +14,7 @@ use crate::damage::FirstBatches;
 use crate::error::StorageError;
 use crate::index::TxnChecksum;
 use crate::log::LogLocation;
-use crate::manifest::{Manifest, end_of_new};
+use crate::manifest::Manifest;
 use crate::names;
 use crate::segment::{Expected, Segment};
 use crate::truncated_records;
@@ -208,23 +208,25 @@ impl FoundFiles<'_> {
         Ok(lost_last)
     }
 
-    /// How far the log had come at least, if the segment that it began last is missing.
-    pub(super) fn end_of_missing(&self, known: &FirstBatches<'_>) -> Option<Offset> {
-        let after_last = self.segments.last().map(|last| last.base.plus(1));
-
-        end_of_new(known.new).filter(|end| Some(*end) > after_last)
-    }
-
     pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {
         for segment in self.segments.iter() {
             segment.set_first_crc(known.crc_at(segment.base));
         }
     }
 
-    /// After a power loss, an entry for a new segment can be outdated, so it decides nothing.
+    /// After a power loss, or in a copy of the directory, an entry for a new segment can be
+    /// outdated, so it decides nothing.
     pub(super) fn warn_if_new_segment_differs(&self, before: &RecoveryInput) {
         if before.knows_new_segments {
             return;
+        }
+
+        let last = self.segments.last().map(|last| last.base);
+        if let Some(missing) = before.new_segments.iter().find(|new| Some(new.base) > last) {
+            tracing::warn!(partition = %self.place.partition, base = %missing.base,
+                "a segment that began just before the crash is missing. A power loss can explain \
+                 that. If its file was deleted or not copied, stop the node and put the file back, \
+                 because it may have acknowledged records");
         }
 
         let newest: HashMap<_, _> =

@@ -27,7 +27,7 @@ use crate::epoch_cache::EpochCache;
 use crate::error::StorageError;
 use crate::journal::JournaledBatches;
 use crate::log::{IndexFiles, LoadedLog, Log, LogLocation, LogOptions, Writer};
-use crate::manifest::{Manifest, ManifestState};
+use crate::manifest::{Manifest, ManifestState, end_of_new};
 use crate::names;
 use crate::producer_state::ProducerState;
 use crate::scan::Headers;
@@ -86,7 +86,7 @@ pub(crate) fn load_files(
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
-    let missing_end = found.end_of_missing(&first_batches);
+    let new_end = end_of_new(first_batches.new).unwrap_or_default();
 
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
@@ -102,7 +102,7 @@ pub(crate) fn load_files(
             found.apply_indexes(before.start)?;
         }
     }
-    durable_end = durable_end.max(journal.end_offset()).max(missing_end.unwrap_or_default());
+    durable_end = durable_end.max(journal.end_offset()).max(new_end);
     if let Some(base) = lost_last {
         durable_end = durable_end.max(base.plus(1));
     }
@@ -152,6 +152,12 @@ pub(crate) fn load_files(
     damage.has_unconfirmed_start |= manifest.is_none() && start > before.start;
     damage.unverified_end = damage.unverified_end.or(unverified_end);
     damage.lost_end = (recovery.end < recovery.durable_end).then_some(recovery.durable_end);
+    if damage.lost_end == Some(new_end) {
+        tracing::error!(partition = %place.partition, first_offset = %new_end.plus(-1),
+            "the newest segment is lost, and the node does not know how many records it had. \
+             Without another replica, it may assign the later offsets of those records again, \
+             so check the committed offsets of the partition's consumer groups");
+    }
     if let Some(Manifest { epochs, .. }) = &manifest {
         let lost = epochs.starts().filter(|start| (recovery.end..durable_end).contains(start));
         damage.lost_epochs.splice(..0, lost.map(|start| (epochs.epoch_of(start), start)));

@@ -199,6 +199,17 @@ fn a_missing_segment_that_began_just_before_a_kill_counts_as_lost() {
 }
 
 #[test]
+fn a_segment_that_began_just_before_a_kill_and_lacks_its_first_batch_counts_as_lost() {
+    for bytes in [0, 20] {
+        let home = killed_early("values");
+        let file = fs::File::options().write(true).open(&segments(&home)[3].1).unwrap();
+        file.set_len(bytes).unwrap();
+
+        assert_eq!(Replica::open(home).log.lost_end(), Some(Offset(31)));
+    }
+}
+
+#[test]
 fn a_missing_directory_that_began_just_before_a_kill_counts_as_lost() {
     let home = killed_early("values");
     fs::remove_dir_all(home.log_dir()).unwrap();
