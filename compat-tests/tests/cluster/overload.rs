@@ -200,7 +200,9 @@ fn small_records_pass_a_large_one_on_a_slow_link() {
     client.acks = 1;
     let (error, large_offset) = client.send(TOPIC, 0, &[&vec![b'x'; LARGE_BYTES]]);
     assert_eq!(error, NONE);
-    assert_delivers(start_kcat(node, &["-t", "quiet", "-p", &quiet.to_string()], 3, 10));
+
+    let one_by_one = ["-t", "quiet", "-p", &quiet.to_string(), "-X", "batch.num.messages=1"];
+    assert_delivers(start_kcat(node, &one_by_one, 10, 2_000));
 
     assert_eq!(client.offset(TOPIC, 0, LATEST), large_offset, "the large record has come first");
 }

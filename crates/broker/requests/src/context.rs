@@ -4,7 +4,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::sync::{Arc, OnceLock};
 
 use gofka_assembly::Broker;
@@ -15,6 +15,7 @@ use gofka_core::time::Now;
 use gofka_node::audit;
 use gofka_node::metrics::Resource;
 use gofka_node::transport::{MemoryBudget, Usage};
+use gofka_replicas::partition::Allowance;
 use gofka_wire::ApiKey;
 use gofka_wire::messages::Body;
 use kafka_protocol::protocol::{Encodable, HeaderVersion};
@@ -63,8 +64,8 @@ pub struct ConnectionInfo {
     pub unanswered: UnacknowledgedWrites,
     /// The bytes that it has produced while producers had to wait for a backlog.
     pub backlog_usage: Usage,
-    /// From this time on, a small batch of it may pass a full backlog again.
-    pub next_free_batch_ms: AtomicU64,
+    /// What it may append without waiting for a full backlog.
+    pub backlog_allowance: Allowance,
     /// Whether a batch of it has been appended.
     pub has_produced: AtomicBool,
     /// Its last batches that got a retriable error.
@@ -95,7 +96,7 @@ impl ConnectionInfo {
             software: OnceLock::new(),
             unanswered: UnacknowledgedWrites::default(),
             backlog_usage: Usage::default(),
-            next_free_batch_ms: 0.into(),
+            backlog_allowance: Allowance::default(),
             has_produced: false.into(),
             refused_batches: RefusedBatches::default(),
             mute: Mute::default(),

@@ -28,6 +28,13 @@ impl Partition {
         }
     }
 
+    /// Notes that a stream has sent a piece of one of its batches.
+    pub(crate) fn note_piece(&self, bytes: usize) {
+        if let Some(membership) = &*self.backlog.load() {
+            membership.note_piece(bytes);
+        }
+    }
+
     /// Whether its followers lag only because their links are full. They then stay in the ISR for
     /// up to `replica.lag.time.max.ms`, because nothing would hold the producers back without them.
     pub(super) fn has_busy_followers(&self, now: MonotonicMs) -> bool {
@@ -96,9 +103,9 @@ mod tests {
     use gofka_node::transport::Usage;
 
     use super::*;
-    use crate::partition::AppendOptions;
     use crate::partition::testing::{Fixture, NODE, NOW, batch};
     use crate::partition::testing_pair::{BOTH, fetch, pair};
+    use crate::partition::{Allowance, AppendOptions};
 
     /// Writes with `acks=1` until the allowance of an idle leader is used up.
     fn fill(partition: &Arc<Partition>) -> Arc<Backlog> {
@@ -144,6 +151,35 @@ mod tests {
         }
         drop(waiting.await);
         assert!(partition.full_backlog().is_none());
+    }
+
+    #[tokio::test]
+    async fn small_batches_pass_a_full_backlog_until_all_shares_are_used() {
+        let (leader, _follower) = pair("page-cache", &BOTH).await;
+        let partition = leader.partition(0);
+        let backlog = fill(&partition);
+
+        // Each has its own connection, and is too large to be free.
+        let bytes = batch(100).len();
+        let mut passed = 0;
+        while backlog.lets_pass(&Allowance::default(), bytes) {
+            append(&partition);
+            passed += bytes;
+        }
+
+        assert!((50_000..80_000).contains(&passed), "{passed}");
+        assert!(backlog.lets_pass(&Allowance::default(), 100));
+    }
+
+    #[tokio::test]
+    async fn followers_are_busy_while_they_take_pieces() {
+        let (leader, _follower) = pair("page-cache", &BOTH).await;
+        let partition = leader.partition(0);
+        partition.append(batch(5_000), AppendOptions::client(NOW, true).with_acks(1)).unwrap();
+        assert!(!partition.has_busy_followers(MonotonicMs(0)));
+
+        partition.note_piece(32 << 10);
+        assert!(partition.has_busy_followers(MonotonicMs(0)));
     }
 
     #[tokio::test]

@@ -17,6 +17,8 @@ use gofka_node::metrics::Resource;
 use gofka_node::transport::{FairQueue, Turn, Usage};
 use parking_lot::Mutex;
 
+use super::allowance::{Allowance, Rate};
+
 /// What an idle leader accepts before it has committed anything.
 const WINDOW_BYTES_MIN: i64 = 128 << 10;
 /// Followers that take this many bytes within [`STEP_TIME_MAX`] are busy, and not broken.
@@ -65,6 +67,8 @@ pub struct Backlog {
     limit: AtomicI64,
     /// The value of `appended` from which they do not pass the requests in `queue`.
     half_limit: AtomicI64,
+    /// The bytes of all pieces of large batches that streams have sent.
+    piece_bytes: AtomicI64,
     /// Until then, producers wait although the backlog moves.
     busy_until_ms: AtomicU64,
     queued: AtomicUsize,
@@ -77,6 +81,12 @@ struct State {
     /// The partitions that may have uncommitted bytes.
     listed: Vec<Weak<Membership>>,
     window: Window,
+    /// The window's size at the last measurement.
+    rate: Rate,
+    /// The bytes that have passed by a share since the backlog was last found below its limit.
+    passed_bytes: i64,
+    /// How many may pass. It does not shrink until then, because that would leave nothing.
+    passed_bytes_max: i64,
     progress: Progress,
     next_measurement: MonotonicMs,
     bottleneck: Resource,
@@ -165,6 +175,12 @@ impl Membership {
         }
     }
 
+    /// Counts a piece of a batch as progress, because the whole batch can take many seconds.
+    pub(super) fn note_piece(&self, bytes: usize) {
+        self.backlog.piece_bytes.fetch_add(bytes as i64, Ordering::Relaxed);
+        self.backlog.measure();
+    }
+
     /// Returns false if an append has come just now, and has found the partition still listed.
     fn unlist(&self, partition: &dyn Member) -> bool {
         self.is_listed.store(false, Ordering::SeqCst);
@@ -177,6 +193,9 @@ impl Backlog {
         let state = State {
             listed: Vec::new(),
             window: Window::new(period, clock.monotonic()),
+            rate: Rate { bytes: WINDOW_BYTES_MIN, period },
+            passed_bytes: 0,
+            passed_bytes_max: 0,
             progress: Progress::default(),
             next_measurement: MonotonicMs(0),
             bottleneck: Resource::Replication,
@@ -186,6 +205,7 @@ impl Backlog {
             appended: AtomicI64::new(0),
             limit: AtomicI64::new(WINDOW_BYTES_MIN),
             half_limit: AtomicI64::new(WINDOW_BYTES_MIN / 2),
+            piece_bytes: AtomicI64::new(0),
             busy_until_ms: AtomicU64::new(0),
             queued: AtomicUsize::new(0),
             queue: FairQueue::new(1),
@@ -196,6 +216,33 @@ impl Backlog {
     /// What the partitions were waiting for at the last measurement.
     pub fn bottleneck(&self) -> Resource {
         self.state.lock().bottleneck
+    }
+
+    /// Whether a batch of `bytes` may be appended without waiting, by its connection's `allowance`.
+    /// While the backlog stays full, all shares together get half a window, and a quarter of its
+    /// excess, because large batches keep it full for long.
+    pub fn lets_pass(&self, allowance: &Allowance, bytes: usize) -> bool {
+        // Otherwise the backlog would stay full for as long as all batches pass.
+        self.measure();
+        let now = self.clock.monotonic();
+
+        let mut state = self.state.lock();
+        let excess = self.appended.load(Ordering::Relaxed) - self.limit.load(Ordering::Relaxed);
+        let room = state.rate.bytes / 2 + excess.max(0) / 4;
+        state.passed_bytes_max = state.passed_bytes_max.max(room);
+
+        let unused = 1.0 - state.passed_bytes as f64 / state.passed_bytes_max as f64;
+        if allowance.take_share(bytes, state.rate, unused, now) {
+            state.passed_bytes += bytes as i64;
+            return true;
+        }
+
+        allowance.take_free_batch(bytes, now)
+    }
+
+    /// Counts a batch that has waited against its connection's `allowance`.
+    pub fn charge(&self, allowance: &Allowance, bytes: usize) {
+        allowance.charge(bytes, self.state.lock().rate, self.clock.monotonic());
     }
 
     /// Waits until a batch of `bytes` may be appended. The caller keeps the turn until it has done
@@ -229,7 +276,7 @@ impl Backlog {
     }
 
     /// Updates the limit, unless that was just done.
-    pub fn measure(&self) {
+    fn measure(&self) {
         let now = self.clock.monotonic();
         let mut state = self.state.lock();
         if now < state.next_measurement {
@@ -254,11 +301,16 @@ impl Backlog {
 
         let committed = appended - for_disk - for_followers;
         let window = state.window.bytes(Sample { at: now, appended, committed });
+        state.rate.bytes = window;
         self.limit.store(committed + window, Ordering::Relaxed);
         self.half_limit.store(committed + window / 2, Ordering::Relaxed);
         if appended >= committed + window {
-            let busy_until = state.progress.note_wait(committed, now);
+            let moved = committed + self.piece_bytes.load(Ordering::Relaxed);
+            let busy_until = state.progress.note_wait(moved, now);
             self.busy_until_ms.store(busy_until.0, Ordering::Relaxed);
+        } else {
+            state.passed_bytes = 0;
+            state.passed_bytes_max = 0;
         }
 
         if for_disk != for_followers {
@@ -273,16 +325,16 @@ impl Backlog {
 #[derive(Debug, Default)]
 struct Progress {
     last_wait: Option<MonotonicMs>,
-    /// A committed total, and when it was reached.
+    /// A total of committed bytes and pieces, and when it was reached.
     step: (i64, MonotonicMs),
 }
 
 impl Progress {
     /// Notes that a producer waits. Returns until when the backlog counts as moving.
-    fn note_wait(&mut self, committed: i64, now: MonotonicMs) -> MonotonicMs {
+    fn note_wait(&mut self, moved: i64, now: MonotonicMs) -> MonotonicMs {
         let is_first = self.last_wait.replace(now).is_none_or(|at| now.since(at) > STEP_TIME_MAX);
-        if is_first || committed >= self.step.0 + STEP_BYTES {
-            self.step = (committed, now);
+        if is_first || moved >= self.step.0 + STEP_BYTES {
+            self.step = (moved, now);
         }
 
         self.step.1.after(STEP_TIME_MAX)

@@ -5,6 +5,7 @@
 //! reads from the page cache run on the caller's thread, and syncs on the flusher's threads. Logs
 //! are opened, expired, compacted and removed on blocking threads.
 
+mod allowance;
 mod append;
 mod apply_metadata;
 mod back_pressure;
@@ -55,6 +56,7 @@ mod unsettled;
 mod unsynced;
 mod wait_conditions;
 
+pub use allowance::Allowance;
 pub use append::{AppendOptions, Appended, Ended};
 pub use backlog::Backlog;
 pub use clean_now::Cleanup;

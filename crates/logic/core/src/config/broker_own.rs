@@ -161,7 +161,7 @@ pub(super) const OWN: &[ConfigKey] = &[
         Kind::Long(0, 3_600_000),
         Some("200"),
         "A leader delays its producers while more bytes wait for followers or for a sync than it \
-         has committed in this much time. Replication also leaves no more than that in the \
+         has committed in this much time. Replication leaves at most half as much in the \
          network's queues. Keep it above the round trip to the followers. A higher value absorbs \
          longer bursts with `acks=1`, but a failover can lose more of those records. 0 turns both \
          limits off.",

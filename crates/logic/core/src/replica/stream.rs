@@ -99,9 +99,14 @@ impl Subscription {
         }
     }
 
-    /// Notes that the records before `next` are being sent, with these offsets of the leader.
+    /// What goes with the unsent records before `next`, with these offsets of the leader.
+    pub fn append(&self, log_start: Offset, high_watermark: Offset, next: Offset) -> Append {
+        Append { from: self.last.next, next, high_watermark, log_start }
+    }
+
+    /// Notes that those records are being sent.
     pub fn send(&mut self, log_start: Offset, high_watermark: Offset, next: Offset) -> Append {
-        self.last = Append { from: self.last.next, next, high_watermark, log_start };
+        self.last = self.append(log_start, high_watermark, next);
         self.last
     }
 

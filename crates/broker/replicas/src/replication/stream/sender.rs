@@ -12,7 +12,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use gofka_core::replica::{Unsent, Window};
+use gofka_core::replica::{Append, Unsent, Window};
 use gofka_node::clock::{Clock, timer_now};
 use gofka_node::tasks::blocking;
 use gofka_node::transport::Duplex;
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::pieces::SplitBatch;
-use super::subscribed::Subscribed;
+use super::subscribed::{Entry, Subscribed};
 use super::window_size::WindowSize;
 use crate::partition::{
     Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, part_of,
@@ -75,7 +75,8 @@ pub async fn lead(
 
 /// `None` if the window is fixed, and batches are sent whole.
 fn window_size(opening: &Opening, partitions: &Partitions) -> Option<WindowSize> {
-    let period = partitions.backlog_period();
+    // Heartbeats meet a queue in each direction.
+    let period = partitions.backlog_period() / 2;
     let image = partitions.applied().borrow().clone();
     let follower = image.brokers.get(&opening.replica)?;
 
@@ -235,17 +236,26 @@ impl Sender {
         let id = split.id();
 
         // A broker that has lost the leadership may have truncated the file.
-        let entry = self.subscribed.get(id);
+        let piece_bytes = self.piece_bytes();
         let leads =
-            entry.is_some_and(|one| one.partition.check_leader(one.subscription.epoch).is_ok());
-        if leads && let Some((piece, bytes)) = split.next_piece(self.piece_bytes()) {
+            |entry: &&mut Entry| entry.partition.check_leader(entry.subscription.epoch).is_ok();
+        if let Some(entry) = self.subscribed.get(id).filter(leads)
+            && let Some((piece, bytes)) = split.next_piece(piece_bytes)
+        {
+            // Before the last piece, each message shows that the follower follows the partition.
+            if split.is_sent() {
+                let Append { log_start, high_watermark, next, .. } = piece.append;
+                entry.subscription.send(log_start, high_watermark, next);
+            }
+            entry.partition.note_piece(bytes.len());
             self.note_sent(bytes.len());
-            self.connection
-                .push(&messages::encode(&(FromLeader::default(), piece)), vec![bytes])?;
-        }
-        if leads && !split.is_sent() {
-            self.split = Some(split);
-            return Ok(());
+
+            let head = messages::encode(&(FromLeader::default(), piece));
+            self.connection.push(&head, vec![bytes])?;
+            if !split.is_sent() {
+                self.split = Some(split);
+                return Ok(());
+            }
         }
 
         for waiting in split.waiting.into_iter().rev() {
@@ -285,15 +295,17 @@ impl Sender {
         };
 
         let next = read.next_offset.max(from);
-        let append = entry.subscription.send(read.log_start_offset, read.high_watermark, next);
         let bytes = read.records.len();
         let is_large = |size: &WindowSize| bytes as u64 > 2 * size.piece_bytes();
         if bytes > request.max_bytes && self.size.as_ref().is_some_and(is_large) {
             // The partition stays listed, so that nothing else is sent for it meanwhile.
+            let append =
+                entry.subscription.append(read.log_start_offset, read.high_watermark, next);
             self.split = Some(SplitBatch::new(id, append, part_of(&read.records)));
             return Added::Split;
         }
 
+        let append = entry.subscription.send(read.log_start_offset, read.high_watermark, next);
         entry.listed = Unsent::Nothing;
         frame.message.appends.push((id, append, bytes));
         frame.records.push(part_of(&read.records));

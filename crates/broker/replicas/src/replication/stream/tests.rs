@@ -224,6 +224,14 @@ async fn small_batches_pass_large_ones_that_do_not_fit_the_window() {
 }
 
 #[tokio::test]
+async fn a_follower_cannot_acknowledge_a_batch_before_its_last_piece() {
+    let (_leader, mut peer, _) = with_split_batch().await;
+    peer.acknowledge(4_000).await;
+
+    assert_eq!(peer.news().await.ended, [ID]);
+}
+
+#[tokio::test]
 async fn a_split_batch_ends_with_its_epoch() {
     let (mut leader, mut peer, large) = with_split_batch().await;
     leader.change(0, |partition| partition.leader_epoch.0 += 1).await;

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The size at the start, and the least one. It equals that of an idle leader's backlog.
-pub(super) const WINDOW_BYTES_MIN: u64 = 128 << 10;
+/// The size at the start, and the least one. With less, other traffic could starve the stream.
+pub(super) const WINDOW_BYTES_MIN: u64 = 64 << 10;
 const PIECES_PER_WINDOW: u64 = 4;
 
 /// Times one frame in each round trip.
@@ -97,7 +97,7 @@ mod tests {
 
     impl Link {
         fn new() -> Self {
-            let size = WindowSize::new(Duration::from_millis(200), 10 * MB);
+            let size = WindowSize::new(Duration::from_millis(100), 10 * MB);
             Self { size, now: timer_now(), total: 0 }
         }
 
@@ -127,7 +127,7 @@ mod tests {
         assert_eq!(link.fill(1_000, 1), WINDOW_BYTES_MIN);
         assert_eq!(link.fill(10_000, 1), 4 * WINDOW_BYTES_MIN);
         assert_eq!(link.fill(1_000_000, 1), 10 * MB);
-        assert_eq!(link.fill(1_000, 1) / 10_000, 20);
+        assert_eq!(link.fill(1_000, 1) / 10_000, 10);
         assert_eq!(link.fill(100, 1), WINDOW_BYTES_MIN);
     }
 
