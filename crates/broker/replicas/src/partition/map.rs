@@ -68,7 +68,8 @@ impl TopicEntry {
 #[derive(Clone, Debug, Default)]
 pub struct PartitionMap {
     pub(super) by_name: HashMap<TopicName, Arc<TopicEntry>>,
-    pub(super) by_id: HashMap<TopicId, Arc<TopicEntry>>,
+    /// IDs are random, so they need no hash that resists chosen keys.
+    pub(super) by_id: HashMap<TopicId, Arc<TopicEntry>, foldhash::fast::RandomState>,
 }
 
 impl PartitionMap {
