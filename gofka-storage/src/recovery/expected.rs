@@ -221,12 +221,12 @@ impl FoundFiles<'_> {
             return;
         }
 
-        let last = self.segments.last().map(|last| last.base);
+        let last = self.segments.iter().rfind(|segment| segment.size() > 0).map(|last| last.base);
         if let Some(missing) = before.new_segments.iter().find(|new| Some(new.base) > last) {
             tracing::warn!(partition = %self.place.partition, base = %missing.base,
-                "a segment that began just before the crash is missing. A power loss can explain \
-                 that. If its file was deleted or not copied, stop the node and put the file back, \
-                 because it may have acknowledged records");
+                "a segment that began just before the crash is missing or empty. A power loss \
+                 can explain that. If its file was deleted, emptied or not copied, stop the node \
+                 and put the file back, because it may have acknowledged records");
         }
 
         let newest: HashMap<_, _> =
