@@ -8,9 +8,6 @@ use std::time::Duration;
 
 use gofka_core::time::MonotonicMs;
 
-/// A batch of this size passes any backlog, once in [`FREE_BATCH_INTERVAL`].
-const FREE_BATCH_BYTES_MAX: usize = 1 << 10;
-const FREE_BATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// A connection's share is the rate of the backlog, divided by this.
 const SHARES: f64 = 16.0;
 /// A connection can save its share of this many periods.
@@ -25,34 +22,56 @@ pub(super) struct Rate {
     pub(super) period: Duration,
 }
 
-/// Only the connection's own task uses it.
+/// The share of one connection. Only the connection's own task uses it.
 #[derive(Debug, Default)]
 pub struct Allowance {
-    next_free_batch_ms: AtomicU64,
     /// The time at which its batches are paid for.
     paid_at_us: AtomicU64,
 }
 
-impl Allowance {
-    pub(super) fn take_free_batch(&self, bytes: usize, now: MonotonicMs) -> bool {
-        let is_due = now.0 >= self.next_free_batch_ms.load(Ordering::Relaxed);
-        if !is_due || bytes > FREE_BATCH_BYTES_MAX {
-            return false;
-        }
+/// The shares of all connections at one backlog.
+///
+/// Each byte from the queue makes room for a byte that passes it, so neither side starves.
+#[derive(Debug, Default)]
+pub(super) struct Shares {
+    used_bytes: i64,
+    /// It does not shrink while bytes are used, because that would leave nothing.
+    bytes_max: i64,
+}
 
-        self.next_free_batch_ms.store(now.after(FREE_BATCH_INTERVAL).0, Ordering::Relaxed);
-        true
-    }
-
-    /// Takes `bytes` from the connection's share, if that has enough. The share shrinks with the
-    /// `unused` part of all shares together, so the connections that send most lose theirs first.
-    pub(super) fn take_share(
-        &self,
+impl Shares {
+    /// Whether `bytes` may pass a backlog that is `excess` bytes over its limit. The shares are
+    /// half a window, and a quarter of the excess, because a large batch keeps it full for long.
+    pub(super) fn take(
+        &mut self,
+        allowance: &Allowance,
         bytes: usize,
-        rate: Rate,
-        unused: f64,
+        (rate, excess): (Rate, i64),
         now: MonotonicMs,
     ) -> bool {
+        self.bytes_max = self.bytes_max.max(rate.bytes / 2 + excess.max(0) / 4);
+        let unused = 1.0 - self.used_bytes as f64 / self.bytes_max as f64;
+
+        let passes = allowance.take_share(bytes, rate, unused, now);
+        if passes {
+            self.used_bytes += bytes as i64;
+        }
+        passes
+    }
+
+    /// Notes a batch that has waited in the queue.
+    pub(super) fn note_turn(&mut self, bytes: usize) {
+        self.used_bytes -= bytes as i64;
+        if self.used_bytes <= 0 {
+            *self = Self::default();
+        }
+    }
+}
+
+impl Allowance {
+    /// Takes `bytes` from the connection's share, if that has enough. The share shrinks with the
+    /// `unused` part of all shares together, so the connections that send most lose theirs first.
+    fn take_share(&self, bytes: usize, rate: Rate, unused: f64, now: MonotonicMs) -> bool {
         let saved_max = (rate.period * SAVED_PERIODS_MAX).mul_f64(unused.clamp(0.0, 1.0));
         let has_enough = self.debt_after(bytes, rate, now) <= saved_max;
 
@@ -105,6 +124,22 @@ mod tests {
 
         assert!(passes(10_000, 0.25) && !passes(10_000, 0.15));
         assert!(passes(100, 0.01) && !passes(100, 0.0));
+    }
+
+    #[test]
+    fn as_many_bytes_pass_as_the_queue_has_appended() {
+        let mut shares = Shares::default();
+        let use_up = |shares: &mut Shares| {
+            let mut take = || shares.take(&Allowance::default(), 1_000, (RATE, 0), MonotonicMs(0));
+            (0..1_000).take_while(|_| take()).count()
+        };
+        assert_eq!(use_up(&mut shares), 79);
+
+        shares.note_turn(10_000);
+        assert_eq!(use_up(&mut shares), 10);
+
+        shares.note_turn(1_000_000);
+        assert_eq!(use_up(&mut shares), 79);
     }
 
     #[test]

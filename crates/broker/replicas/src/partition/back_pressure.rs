@@ -159,7 +159,7 @@ mod tests {
         let partition = leader.partition(0);
         let backlog = fill(&partition);
 
-        // Each has its own connection, and is too large to be free.
+        // Each has its own connection.
         let bytes = batch(100).len();
         let mut passed = 0;
         while backlog.lets_pass(&Allowance::default(), bytes) {

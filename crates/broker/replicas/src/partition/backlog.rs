@@ -17,7 +17,7 @@ use gofka_node::metrics::Resource;
 use gofka_node::transport::{FairQueue, Turn, Usage};
 use parking_lot::Mutex;
 
-use super::allowance::{Allowance, Rate};
+use super::allowance::{Allowance, Rate, Shares};
 
 /// What an idle leader accepts before it has committed anything.
 const WINDOW_BYTES_MIN: i64 = 128 << 10;
@@ -83,10 +83,7 @@ struct State {
     window: Window,
     /// The window's size at the last measurement.
     rate: Rate,
-    /// The bytes that have passed by a share since the backlog was last found below its limit.
-    passed_bytes: i64,
-    /// How many may pass. It does not shrink until then, because that would leave nothing.
-    passed_bytes_max: i64,
+    shares: Shares,
     progress: Progress,
     next_measurement: MonotonicMs,
     bottleneck: Resource,
@@ -194,8 +191,7 @@ impl Backlog {
             listed: Vec::new(),
             window: Window::new(period, clock.monotonic()),
             rate: Rate { bytes: WINDOW_BYTES_MIN, period },
-            passed_bytes: 0,
-            passed_bytes_max: 0,
+            shares: Shares::default(),
             progress: Progress::default(),
             next_measurement: MonotonicMs(0),
             bottleneck: Resource::Replication,
@@ -219,30 +215,22 @@ impl Backlog {
     }
 
     /// Whether a batch of `bytes` may be appended without waiting, by its connection's `allowance`.
-    /// While the backlog stays full, all shares together get half a window, and a quarter of its
-    /// excess, because large batches keep it full for long.
     pub fn lets_pass(&self, allowance: &Allowance, bytes: usize) -> bool {
         // Otherwise the backlog would stay full for as long as all batches pass.
         self.measure();
         let now = self.clock.monotonic();
 
-        let mut state = self.state.lock();
+        let State { shares, rate, .. } = &mut *self.state.lock();
         let excess = self.appended.load(Ordering::Relaxed) - self.limit.load(Ordering::Relaxed);
-        let room = state.rate.bytes / 2 + excess.max(0) / 4;
-        state.passed_bytes_max = state.passed_bytes_max.max(room);
-
-        let unused = 1.0 - state.passed_bytes as f64 / state.passed_bytes_max as f64;
-        if allowance.take_share(bytes, state.rate, unused, now) {
-            state.passed_bytes += bytes as i64;
-            return true;
-        }
-
-        allowance.take_free_batch(bytes, now)
+        shares.take(allowance, bytes, (*rate, excess), now)
     }
 
     /// Counts a batch that has waited against its connection's `allowance`.
     pub fn charge(&self, allowance: &Allowance, bytes: usize) {
-        allowance.charge(bytes, self.state.lock().rate, self.clock.monotonic());
+        let mut state = self.state.lock();
+        state.shares.note_turn(bytes);
+
+        allowance.charge(bytes, state.rate, self.clock.monotonic());
     }
 
     /// Waits until a batch of `bytes` may be appended. The caller keeps the turn until it has done
@@ -308,9 +296,8 @@ impl Backlog {
             let moved = committed + self.piece_bytes.load(Ordering::Relaxed);
             let busy_until = state.progress.note_wait(moved, now);
             self.busy_until_ms.store(busy_until.0, Ordering::Relaxed);
-        } else {
-            state.passed_bytes = 0;
-            state.passed_bytes_max = 0;
+        } else if self.queued.load(Ordering::Relaxed) == 0 {
+            state.shares = Shares::default();
         }
 
         if for_disk != for_followers {
