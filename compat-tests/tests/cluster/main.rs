@@ -22,6 +22,7 @@ mod queues;
 mod quiet_partitions;
 mod racks;
 mod recovery_matrix;
+mod recreated_topics;
 mod replicas;
 mod rollback;
 mod rollback_matrix;

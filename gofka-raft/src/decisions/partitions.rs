@@ -58,10 +58,11 @@ pub(super) fn grow(
         }
     };
     let replicas = replicas_of(image, topic, wanted, more)?;
+    let epoch = image.deleted_topics.first_epoch(&wanted.topic);
     let mut records = Vec::with_capacity(more);
     for (index, replicas) in (current..).zip(replicas) {
         let index = PartitionIndex(i32::try_from(index).unwrap_or(i32::MAX));
-        let partition = placement::partition(image, replicas)?;
+        let partition = placement::partition(image, replicas, epoch)?;
         records.push(MetadataRecord::Partition { topic: topic.id, index, partition });
         if wanted.assignments.is_some() {
             records.extend(balancer_state::placed_manually(image, topic.id, index));

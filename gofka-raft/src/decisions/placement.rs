@@ -124,6 +124,7 @@ pub(super) fn check(
 pub(super) fn partition(
     image: &MetadataImage,
     replicas: Vec<NodeId>,
+    leader_epoch: LeaderEpoch,
 ) -> Result<PartitionImage, ApiError> {
     let isr: Vec<NodeId> = replicas.iter().filter(|node| image.is_live(**node)).copied().collect();
     if isr.is_empty() {
@@ -136,7 +137,7 @@ pub(super) fn partition(
         leader: isr.first().copied(),
         isr,
         replicas,
-        leader_epoch: LeaderEpoch(0),
+        leader_epoch,
         partition_epoch: PartitionEpoch(0),
         ..PartitionImage::default()
     })

@@ -67,11 +67,13 @@ pub(super) fn create_topic(
         records.push(MetadataRecord::Config { resource, name, value: Some(value) });
     }
     records.extend(replication::chosen_at_birth(topic, is_schema_store));
+
+    let epoch = image.deleted_topics.first_epoch(&topic.name);
     for (index, replicas) in (0..).zip(replicas) {
         records.push(MetadataRecord::Partition {
             topic: id,
             index: PartitionIndex(index),
-            partition: placement::partition(image, replicas)?,
+            partition: placement::partition(image, replicas, epoch)?,
         });
         if !topic.assignments.is_empty() {
             records.extend(balancer_state::placed_manually(image, id, PartitionIndex(index)));

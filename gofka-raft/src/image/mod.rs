@@ -4,6 +4,7 @@
 
 mod backup;
 mod balancer;
+mod deleted_topics;
 mod mirrors;
 mod partition;
 mod partition_list;
@@ -29,6 +30,7 @@ use gofka_core::quota::Quotas;
 use serde::{Deserialize, Serialize};
 
 pub use balancer::{BalancerState, PartitionId};
+pub use deleted_topics::DeletedTopics;
 pub use mirrors::{MIRROR_FEATURE, MIRROR_LEVEL_MAX};
 pub use partition::{LOST_DIRECTORY, PartitionImage};
 pub use partition_list::PartitionList;
@@ -82,6 +84,8 @@ pub struct MetadataImage {
     pub bucket: Arc<BucketState>,
     /// The mirrors by name.
     pub mirrors: Arc<BTreeMap<String, Arc<MirrorImage>>>,
+    /// The leader epochs of recently deleted topics.
+    pub deleted_topics: DeletedTopics,
 }
 
 /// The kind of resource that a setting belongs to.

@@ -147,7 +147,9 @@ impl MetadataImage {
         let name = Arc::make_mut(&mut self.topic_names)
             .remove(&id)
             .ok_or_else(|| ReplayError(format!("topic id {id}")))?;
-        Arc::make_mut(&mut self.topics).remove(&name);
+        if let Some(topic) = Arc::make_mut(&mut self.topics).remove(&name) {
+            self.deleted_topics.add(&topic);
+        }
         self.forget_copy(name.as_str());
         if self.stored_logs.contains_key(&id) {
             Arc::make_mut(&mut self.stored_logs).remove(&id);

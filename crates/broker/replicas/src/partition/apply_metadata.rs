@@ -211,7 +211,7 @@ impl MetadataChange<'_> {
 
     /// False for a partition that was created while this broker runs, and has had no election.
     fn has_existed(&self, image: &PartitionImage) -> bool {
-        self.loaded.is_some() || image.leader_epoch.0 > 0
+        self.loaded.is_some() || (image.leader_epoch.0 > 0 && image.partition_epoch.0 > 0)
     }
 
     /// Whether the metadata of the objects of `topic` has changed.
