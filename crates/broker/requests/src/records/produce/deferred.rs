@@ -93,7 +93,7 @@ pub(super) async fn append(
                 Ok(()) => work.append_at(Ok(&entry), topic, data, at),
                 Err(refused) => {
                     let records = data.records.unwrap_or_default();
-                    work.refusals.add(topic, data.index, &records, refused.error);
+                    work.refusals.add((topic, data.index), &records, refused.error, work.now);
                     work.failure(refused, Offset::NONE).with_index(data.index)
                 }
             };

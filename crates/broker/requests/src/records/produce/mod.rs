@@ -188,7 +188,7 @@ impl Work {
             missed_leader: false,
             lacked_memory: false,
             has_produced: context.connection.has_produced.load(Ordering::Relaxed),
-            refusals: context.connection.refused_batches.take(),
+            refusals: context.connection.refused_batches.take(context.now.wall),
         }
     }
 
@@ -251,7 +251,8 @@ impl Work {
     ) -> PartitionProduceResponse {
         let index = data.index;
         let records = data.records.unwrap_or_default();
-        let entry = self.refusals.take_error(topic, index, &records).map_or(entry, Err);
+        let earlier_error = self.refusals.take_error(topic, index, &records);
+        let entry = entry.and_then(|entry| earlier_error.map_or(Ok(entry), Err));
 
         let mut response = match self.append_partition(entry, index, &records) {
             Ok((partition, appended)) => {
@@ -263,7 +264,7 @@ impl Work {
                 self.success(&appended)
             }
             Err((refused, start)) => {
-                self.refusals.add(topic, index, &records, refused.error);
+                self.refusals.add((topic, index), &records, refused.error, self.now);
                 self.failure(refused, start)
             }
         };

@@ -11,12 +11,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{ProducerIdAndEpoch, Sequence, Uuid};
 use gofka_core::record::BatchHeader;
+use gofka_core::time::TimestampMs;
 use gofka_core::topic_name;
 use kafka_protocol::messages::produce_response::TopicProduceResponse;
 use parking_lot::Mutex;
 
 /// A connection remembers this many partitions. It forgets all of them to make room for more.
 const PARTITIONS_MAX: usize = 1_024;
+/// No batch is in flight for this long, so a connection then forgets its refusals.
+const KEPT_MS: i64 = 120_000;
 
 /// The refusals of one connection, between its requests.
 #[derive(Debug, Default)]
@@ -27,7 +30,10 @@ pub struct RefusedBatches {
 
 /// The last batch of each partition, if it got a retriable error.
 #[derive(Debug, Default)]
-pub(super) struct Refusals(Option<HashMap<Key, Refusal>>);
+pub(super) struct Refusals {
+    all: Option<HashMap<Key, Refusal>>,
+    newest: TimestampMs,
+}
 
 /// A request has either the name or the ID of a topic.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -46,18 +52,20 @@ struct Refusal {
 
 impl RefusedBatches {
     /// The refusals, for the request that appends now.
-    pub(super) fn take(&self) -> Refusals {
+    pub(super) fn take(&self, now: TimestampMs) -> Refusals {
         if !self.is_any.load(Ordering::Relaxed) {
             return Refusals::default();
         }
 
         self.is_any.store(false, Ordering::Relaxed);
-        std::mem::take(&mut self.refusals.lock())
+        let refusals = std::mem::take(&mut *self.refusals.lock());
+
+        if now.0 - refusals.newest.0 < KEPT_MS { refusals } else { Refusals::default() }
     }
 
     /// Keeps the refusals for the next request.
     pub(super) fn keep(&self, refusals: &mut Refusals) {
-        if refusals.0.as_ref().is_some_and(|all| !all.is_empty()) {
+        if refusals.all.as_ref().is_some_and(|all| !all.is_empty()) {
             *self.refusals.lock() = std::mem::take(refusals);
             self.is_any.store(true, Ordering::Relaxed);
         }
@@ -75,7 +83,7 @@ impl Refusals {
         partition: i32,
         records: &[u8],
     ) -> Option<ErrorCode> {
-        let refusal = self.0.as_mut()?.remove(&Key::new(topic, partition))?;
+        let refusal = self.all.as_mut()?.remove(&Key::new(topic, partition))?;
         let header = BatchHeader::parse(records).ok()?;
 
         let follows =
@@ -87,10 +95,10 @@ impl Refusals {
     #[cold]
     pub(super) fn add(
         &mut self,
-        topic: &TopicProduceResponse,
-        partition: i32,
+        (topic, partition): (&TopicProduceResponse, i32),
         records: &[u8],
         error: ErrorCode,
+        now: TimestampMs,
     ) {
         let Ok(header) = BatchHeader::parse(records) else { return };
         let is_idempotent = header.base_sequence != Sequence::NONE;
@@ -98,7 +106,8 @@ impl Refusals {
             return;
         }
 
-        let all = self.0.get_or_insert_default();
+        self.newest = now;
+        let all = self.all.get_or_insert_default();
         if all.len() >= PARTITIONS_MAX {
             all.clear();
         }

@@ -257,7 +257,7 @@ async fn batches_behind_a_refused_one_get_its_error_until_it_is_sent_again() {
     let connection = RefusedBatches::default();
     let send = |fixture: &Fixture, partition, producer, sequence| {
         let records = vec![(partition, Some(idempotent(producer, sequence, 2)))];
-        let mut work = Work { refusals: connection.take(), ..work(9) };
+        let mut work = Work { refusals: connection.take(work(9).now), ..work(9) };
         let map = fixture.partitions.snapshot();
         let response = work.append_all(&map, request("t", 1, records), |_| true);
 
@@ -276,6 +276,11 @@ async fn batches_behind_a_refused_one_get_its_error_until_it_is_sent_again() {
 
     let gap = Some(ErrorCode::OutOfOrderSequenceNumber);
     assert_eq!([10, 12].map(|sequence| send(&fixture, 0, 7, sequence)), [gap; 2]);
+
+    assert_eq!(send(&fixture, 3, 7, 0), unknown);
+    let mut later = connection.take(TimestampMs(work(9).now.0 + 120_000));
+    let topic = TopicProduceResponse::default().with_name(StrBytes::from("t").into());
+    assert_eq!(later.take_error(&topic, 3, &idempotent(7, 2, 2)), None, "an old refusal");
 }
 
 #[tokio::test]
