@@ -40,6 +40,7 @@ impl Log {
             clean: false,
             is_checkpointed: true,
             knows_new_segments: true,
+            keeps_page_cache: true,
             is_open: true,
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),

@@ -51,6 +51,11 @@ impl Log {
         self.damage.lock().lost_end
     }
 
+    /// The first offset that new records may share with lost ones, while that loss is damage.
+    pub fn reused_from(&self) -> Option<Offset> {
+        self.damage.lock().uncertain_end
+    }
+
     /// Leaves the records before [`Log::lost_end`] to replication.
     pub fn forget_lost_end(&self) {
         self.change_damage(|damage| {
@@ -61,7 +66,12 @@ impl Log {
 
     /// Forgets the lost offsets from `end` on.
     pub fn limit_lost_end(&self, end: Offset) {
-        self.change_damage(|damage| damage.lost_end = damage.lost_end.map(|lost| lost.min(end)));
+        self.change_damage(|damage| {
+            if damage.uncertain_end == damage.lost_end {
+                damage.uncertain_end = damage.uncertain_end.map(|lost| lost.min(end));
+            }
+            damage.lost_end = damage.lost_end.map(|lost| lost.min(end));
+        });
     }
 
     /// Continues the log at [`Log::lost_end`], so that no offset is assigned twice. The offsets
@@ -103,6 +113,12 @@ impl Log {
 
         let first_open = writer.producers.first_open_offset();
         self.change_damage(|damage| damage.add_skipped(end..lost_end, first_open));
+        if self.reused_from() == Some(lost_end) {
+            tracing::error!(partition = %self.partition, offset = %lost_end,
+                "the node does not know where the lost records ended, so new records from this \
+                 offset on may get the offsets of lost ones; check the committed offsets of the \
+                 partition's consumer groups");
+        }
         Ok(())
     }
 

@@ -28,6 +28,9 @@ pub(crate) struct Damage {
     pub(crate) recopy: Option<Recopy>,
     /// The log has once reached this offset, and ends before it now.
     pub(crate) lost_end: Option<Offset>,
+    /// The log had reached at least this offset before a crash, and has lost its last records. If
+    /// it continues here, it may assign offsets again.
+    pub(crate) uncertain_end: Option<Offset>,
     /// The leader epochs that began in that lost part, each with its first offset.
     pub(crate) lost_epochs: Vec<(LeaderEpoch, Offset)>,
     /// The log end offset when an operator last accepted a loss.
@@ -132,6 +135,18 @@ impl Damage {
     /// Forgets the damage outside of the offsets that the log has.
     pub(crate) fn limit_to(&mut self, offsets: Range<Offset>) {
         self.ranges = self.within(offsets).collect();
+
+        let is_lost = |end: &Offset| self.lost_end == Some(*end) || self.contains(end.plus(-1));
+        self.uncertain_end = self.uncertain_end.filter(is_lost);
+    }
+
+    /// Notes that the log has reached `end`, and perhaps more unless it `was_closed`.
+    pub(crate) fn note_lost_end(&mut self, end: Offset, was_closed: bool) {
+        // An earlier start may have found this loss.
+        if !was_closed && self.lost_end != Some(end) {
+            self.uncertain_end = Some(end);
+        }
+        self.lost_end = Some(end);
     }
 
     pub(crate) const fn note_replaced_segments(&mut self) {

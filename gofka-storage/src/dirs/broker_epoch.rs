@@ -13,6 +13,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::names;
 use gofka_core::ids::Uuid;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
@@ -149,6 +150,15 @@ pub(super) fn registered(path: &Path) -> Result<Option<(i64, bool)>, StorageErro
 /// Whether the last process had recovered the logs in `path`. Releases up to 0.5.0 never say so.
 pub(super) fn was_loaded(path: &Path) -> bool {
     std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
+}
+
+/// Whether the last process wrote to another directory than the one at `path`.
+pub(super) fn is_copy(path: &Path) -> bool {
+    let text = std::fs::read_to_string(path.join(names::REGISTRATION)).unwrap_or_default();
+    // See `disk::page_cache_id`.
+    let written = text.lines().nth(1).and_then(|id| id.split(' ').nth(2)?.parse::<u64>().ok());
+
+    written.zip(path.metadata().ok()).is_some_and(|(inode, found)| inode != found.ino())
 }
 
 /// The text of `.kafka_cleanshutdown`, as Kafka writes it.

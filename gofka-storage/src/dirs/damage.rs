@@ -107,9 +107,9 @@ impl LogDirs {
     /// Notes that `log` replaces a sole replica of which the start has found neither a directory
     /// nor a recovery point. Unless a disk is new, a crash may just have interrupted its creation.
     pub fn note_missing(&self, log: &Log, now: TimestampMs) {
-        let end = self.journaled_end(log.topic_id, &log.partition);
+        let end = self.end_of_missing(log.topic_id, &log.partition);
         if end > log.log_end_offset() {
-            log.change_damage(|damage| damage.lost_end = Some(end));
+            log.change_damage(|damage| damage.note_lost_end(end, false));
             return self.report_if_shorter(log);
         }
 
@@ -130,7 +130,7 @@ impl LogDirs {
 
     /// Notes how far logs had come at least that a start has not found.
     pub(super) fn note_ends_of_missing(&self, found: impl Iterator<Item = (LogId, Offset)>) {
-        let mut ends = self.journaled_ends.lock();
+        let mut ends = self.ends_of_missing.lock();
         for (log, end) in found {
             let known = ends.entry(log).or_default();
             *known = end.max(*known);
@@ -139,8 +139,8 @@ impl LogDirs {
 
     /// How far a log without a directory had come, by the journal and the new segments; zero if
     /// they had no entry of it.
-    pub(super) fn journaled_end(&self, topic_id: TopicId, partition: &TopicPartition) -> Offset {
-        let ends = self.journaled_ends.lock();
+    pub(super) fn end_of_missing(&self, topic_id: TopicId, partition: &TopicPartition) -> Offset {
+        let ends = self.ends_of_missing.lock();
         ends.get(&(topic_id, partition.partition)).copied().unwrap_or_default()
     }
 
@@ -149,10 +149,11 @@ impl LogDirs {
         &self,
         place: LogLocation,
         end: Offset,
+        was_closed: bool,
     ) -> Result<Arc<Log>, StorageError> {
         restore_partition_metadata(&place.health, &place.dir, place.topic_id)?;
         let log = Arc::new(Log::assemble(place, LoadedLog::default()));
-        log.change_damage(|damage| damage.lost_end = Some(end));
+        log.change_damage(|damage| damage.note_lost_end(end, was_closed));
 
         let dir = self.dir_of(&log);
         let committed = dir

@@ -147,7 +147,7 @@ impl LogDirs {
 
             for (partition, recovery_point) in missing {
                 let Claim::Wanted { topic_id, config, .. } = claim(&partition) else { continue };
-                let end = recovery_point.max(self.journaled_end(topic_id, &partition));
+                let end = recovery_point.max(self.end_of_missing(topic_id, &partition));
                 if topic_id == TopicId::NONE || end == Offset::ZERO {
                     continue;
                 }
@@ -161,7 +161,7 @@ impl LogDirs {
                      records return only from another replica or a backup");
 
                 let place = LogLocation { partition, topic_id, dir: path, health, config };
-                let log = self.replace_lost_log(place, end)?;
+                let log = self.replace_lost_log(place, end, dir.was_closed)?;
                 created.push((log.partition.clone(), log));
             }
         }
@@ -319,7 +319,7 @@ impl LogDirs {
             }
         }
 
-        if dir.has_all_writes() {
+        if dir.knows_new_segments() {
             self.note_ends_of_missing(notes.ends_of_missing());
         }
 

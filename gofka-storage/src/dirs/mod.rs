@@ -101,8 +101,9 @@ pub struct LogDirs {
     epoch: AtomicI64,
     /// `load` has found a log that ends before its recovery point.
     has_lost_synced_records: AtomicBool,
-    /// The ends of the logs that `load` has found in a journal, but in no directory.
-    journaled_ends: Mutex<HashMap<(TopicId, PartitionIndex), Offset>>,
+    /// The ends of the logs that `load` has found in a journal or as new segments, but in no
+    /// directory.
+    ends_of_missing: Mutex<HashMap<(TopicId, PartitionIndex), Offset>>,
     /// `load` has recovered the logs.
     is_loaded: AtomicBool,
     threads: usize,
@@ -117,6 +118,7 @@ pub struct LogDirs {
 }
 
 /// One of them.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
 #[derive(Debug)]
 struct Dir {
     health: Arc<DirHealth>,
@@ -135,6 +137,10 @@ struct Dir {
     is_new: bool,
     /// All that the process before this one wrote is there, synced or not: nothing can be lost.
     keeps_page_cache: bool,
+    /// That process wrote to another directory, whose files were copied here.
+    is_copy: bool,
+    /// That process has closed its logs.
+    was_closed: bool,
     /// That process had recovered the logs, and was of a release that writes manifests.
     was_loaded: bool,
     /// Held as long as the process lives; none for a directory that could not be used.

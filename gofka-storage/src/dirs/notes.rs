@@ -16,6 +16,7 @@ use crate::names;
 use crate::recovery::RecoveryInput;
 use gofka_core::ids::{Offset, TopicId, TopicPartition};
 use std::collections::HashMap;
+use std::path::Path;
 
 /// The checkpoints and markers of a directory.
 pub(super) struct Notes {
@@ -94,7 +95,8 @@ impl Notes {
         RecoveryInput {
             clean: self.clean,
             is_checkpointed: point.is_some(),
-            knows_new_segments: dir.has_all_writes(),
+            knows_new_segments: dir.knows_new_segments(),
+            keeps_page_cache: dir.keeps_page_cache,
             expects_manifest: dir.was_loaded,
             recovery_point: point.unwrap_or(Offset::ZERO),
             start: offset_in(&self.starts, partition).unwrap_or(Offset::ZERO),
@@ -160,10 +162,19 @@ impl Notes {
 }
 
 impl Dir {
-    /// Whether the last process was running normally, and no write of it was lost.
-    pub(super) fn has_all_writes(&self) -> bool {
-        self.keeps_page_cache && self.was_loaded
+    /// Whether the last process was running normally, and no power loss can have outdated its
+    /// entries for new segments.
+    pub(super) fn knows_new_segments(&self) -> bool {
+        (self.keeps_page_cache || self.is_copy) && self.was_loaded
     }
+}
+
+/// Whether the last process has closed the logs in `root`.
+pub(super) fn was_closed(root: &Path) -> Result<bool, StorageError> {
+    let has_marker = disk::read_file(&root.join(names::CLEAN_SHUTDOWN))?.is_some();
+
+    // A backup that is copied over a directory leaves that directory's marker in place.
+    Ok(has_marker && journal::marker::read(root)?.is_none())
 }
 
 fn offset_in(checkpoint: &Checkpoint, partition: &TopicPartition) -> Option<Offset> {
@@ -182,14 +193,13 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
     let marker = root.join(names::CLEAN_SHUTDOWN);
     let has_marker = disk::read_file(&marker)?.is_some();
     let mut notes = Notes {
-        // A backup that is copied over a directory leaves that directory's marker in place.
-        clean: has_marker && journal::marker::read(root)?.is_none(),
+        clean: was_closed(root)?,
         recovery_points: offsets(names::RECOVERY_POINTS)?,
         starts: offsets(names::LOG_STARTS)?,
         high_watermarks: offsets(names::HIGH_WATERMARKS)?,
         first_dirty: offsets(names::CLEANER_OFFSETS)?,
         listed: dir.segment_list.lock().read(root)?,
-        new_segments: dir.health.new_segments().load(dir.has_all_writes())?,
+        new_segments: dir.health.new_segments().load(dir.knows_new_segments())?,
     };
     notes.remember(dir);
     if notes.clean {

@@ -4,7 +4,7 @@ use super::broker_epoch::{self, UNREGISTERED};
 use super::lock::DirLock;
 use super::meta::{self, MetaProperties};
 use super::preflight::preflight;
-use super::{Dir, DirOptions, LogDirs, summaries};
+use super::{Dir, DirOptions, LogDirs, notes, summaries};
 use crate::checkpoint;
 use crate::disk::{self, Disk, PowerLoss};
 use crate::error::{OpenError, StorageError};
@@ -83,6 +83,8 @@ impl LogDirs {
                 id,
                 is_new,
                 keeps_page_cache: matches!(broker_epoch::registered(path), Ok(Some((_, true)))),
+                is_copy: broker_epoch::is_copy(path),
+                was_closed: notes::was_closed(path).unwrap_or(false),
                 was_loaded: broker_epoch::was_loaded(path),
                 _lock: lock,
                 written: Mutex::default(),
@@ -105,7 +107,7 @@ impl LogDirs {
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
             has_lost_synced_records: false.into(),
-            journaled_ends: Mutex::default(),
+            ends_of_missing: Mutex::default(),
             is_loaded: false.into(),
             threads: options.recovery_threads.max(1),
             logs: RwLock::default(),

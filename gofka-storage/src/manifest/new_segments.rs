@@ -56,8 +56,8 @@ impl NewSegments {
         Self { file, size: 0, entries: NewLogs::new(), missed: Vec::new() }
     }
 
-    /// Reads the entries of the last process, and keeps them if it has `lost_no_write`.
-    pub(crate) fn load(&mut self, lost_no_write: bool) -> Result<NewLogs, StorageError> {
+    /// Reads the entries of the last process, and keeps them if they `are_right`.
+    pub(crate) fn load(&mut self, are_right: bool) -> Result<NewLogs, StorageError> {
         let Some(bytes) = disk::read_file(self.file.path())? else { return Ok(NewLogs::new()) };
 
         let mut found = NewLogs::new();
@@ -76,7 +76,7 @@ impl NewSegments {
             found.clear();
         }
 
-        if lost_no_write && !found.is_empty() {
+        if are_right && !found.is_empty() {
             self.size = size as u64;
             self.entries.clone_from(&found);
         } else {

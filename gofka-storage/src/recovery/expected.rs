@@ -214,8 +214,7 @@ impl FoundFiles<'_> {
         }
     }
 
-    /// After a power loss, or in a copy of the directory, an entry for a new segment can be
-    /// outdated, so it decides nothing.
+    /// After a power loss, an entry for a new segment can be outdated, so it decides nothing.
     pub(super) fn warn_if_new_segment_differs(&self, before: &RecoveryInput) {
         if before.knows_new_segments {
             return;
@@ -225,8 +224,8 @@ impl FoundFiles<'_> {
         if let Some(missing) = before.new_segments.iter().find(|new| Some(new.base) > last) {
             tracing::warn!(partition = %self.place.partition, base = %missing.base,
                 "a segment that began just before the crash is missing or empty. A power loss \
-                 can explain that. If its file was deleted, emptied or not copied, stop the node \
-                 and put the file back, because it may have acknowledged records");
+                 can explain that. If its file was deleted or emptied, stop the node and \
+                 put the file back, because it may have acknowledged records");
         }
 
         let newest: HashMap<_, _> =

@@ -23,9 +23,10 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) listed: &'a [ListedSegment],
     /// Its segments from that offset on, oldest entry first.
     pub(crate) new_segments: &'a [NewSegment],
-    /// The last process in its directory has lost no write, so the newest such entry for an offset
-    /// is right.
+    /// The newest such entry for an offset is right.
     pub(crate) knows_new_segments: bool,
+    /// The last process in its directory has lost no write.
+    pub(crate) keeps_page_cache: bool,
     /// Log start offset as it was checkpointed.
     pub(crate) start: Offset,
     /// It may have holes, whatever it is set to now.
@@ -41,7 +42,9 @@ impl RecoveryInput<'_> {
     /// Whether only its last write can be incomplete. That is unknown for a log that an operator
     /// has put here.
     pub(crate) const fn has_all_writes(&self) -> bool {
-        self.knows_new_segments && (self.is_checkpointed || !self.new_segments.is_empty())
+        self.keeps_page_cache
+            && self.knows_new_segments
+            && (self.is_checkpointed || !self.new_segments.is_empty())
     }
 
     /// Nothing is known.
@@ -54,6 +57,7 @@ impl RecoveryInput<'_> {
         listed: &[],
         new_segments: &[],
         knows_new_segments: false,
+        keeps_page_cache: false,
         start: Offset::ZERO,
         compacted: false,
         holes_are_synced: false,

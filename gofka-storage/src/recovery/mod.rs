@@ -14,6 +14,7 @@ mod epochs;
 mod expected;
 mod files;
 mod input;
+mod losses;
 mod recent_batches;
 mod scan;
 mod stored_epochs;
@@ -86,7 +87,6 @@ pub(crate) fn load_files(
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
-    let new_end = end_of_new(first_batches.new).unwrap_or_default();
 
     let mut durable_end = before.recovery_point;
     if let Some(manifest) = &manifest {
@@ -102,10 +102,8 @@ pub(crate) fn load_files(
             found.apply_indexes(before.start)?;
         }
     }
-    durable_end = durable_end.max(journal.end_offset()).max(new_end);
-    if let Some(base) = lost_last {
-        durable_end = durable_end.max(base.plus(1));
-    }
+    let written_end = end_of_new(first_batches.new).max(lost_last.map(|base| base.plus(1)));
+    durable_end = durable_end.max(journal.end_offset()).max(written_end.unwrap_or_default());
     found.expect_first_batches(&first_batches);
     found.warn_if_new_segment_differs(&before);
     found.note_absent_indexes();
@@ -147,21 +145,8 @@ pub(crate) fn load_files(
     let start = first.unwrap_or(Offset::ZERO).max(before.start);
     let synced = if before.clean { recovery.end } else { before.recovery_point.min(recovery.end) };
 
-    let mut damage = recovery.damage;
-    damage.limit_to(start..recovery.end);
-    damage.has_unconfirmed_start |= manifest.is_none() && start > before.start;
+    let mut damage = recovery.take_damage(start, &before, manifest.as_ref());
     damage.unverified_end = damage.unverified_end.or(unverified_end);
-    damage.lost_end = (recovery.end < recovery.durable_end).then_some(recovery.durable_end);
-    if damage.lost_end == Some(new_end) {
-        tracing::error!(partition = %place.partition, first_offset = %new_end.plus(-1),
-            "the newest segment is lost, and the node does not know how many records it had. \
-             Without another replica, it may assign the later offsets of those records again, \
-             so check the committed offsets of the partition's consumer groups");
-    }
-    if let Some(Manifest { epochs, .. }) = &manifest {
-        let lost = epochs.starts().filter(|start| (recovery.end..durable_end).contains(start));
-        damage.lost_epochs.splice(..0, lost.map(|start| (epochs.epoch_of(start), start)));
-    }
     let has_file = names.iter().any(|name| name == names::MANIFEST);
     let state = match &manifest {
         Some(manifest) if manifest.damage == damage => manifest.state(),

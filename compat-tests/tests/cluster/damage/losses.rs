@@ -1,8 +1,11 @@
 //! A node names the records that no replica has, until an operator accepts the loss.
 
-use compat_tests::broker::Broker;
+use std::fs;
+use std::process::Command;
+
+use compat_tests::broker::{Broker, gofka_command};
 use compat_tests::damage_report::{DAMAGED_REPLICAS, PHRASE, damaged_offsets, health, metric};
-use compat_tests::process::eventually;
+use compat_tests::process::{eventually, passes};
 use compat_tests::raw::{CORRUPT_MESSAGE, Client, Isolation};
 use compat_tests::time_limits::HANG;
 use compat_tests::{shell, wire};
@@ -61,6 +64,31 @@ fn lost_directories_cause_no_reuse_of_offsets_or_schema_ids() {
     assert_eq!(read(&nodes), lines(60..150));
     let new_id = until_ok(|| register(&nodes.all[0], "new"));
     assert!(new_id > lost_id, "the new schema has the ID {new_id}, and the lost one had {lost_id}");
+}
+
+#[test]
+fn a_copy_of_a_killed_node_without_its_last_segment_warns_of_reused_offsets() {
+    const WARNING: &str = "may be lost too, and new records get their offsets";
+    let mut nodes = orders::start(1, &[]);
+    nodes.all[0].kill();
+
+    let directory = nodes.all[0].data_dir();
+    let original = directory.with_extension("original");
+    fs::rename(&directory, &original).unwrap();
+    passes(Command::new("cp").arg("-a").args([&original, &directory]));
+    fs::remove_dir_all(original).unwrap();
+    remove(&nodes.files(0, TOPIC, "log")[3]);
+    nodes.resume();
+
+    // The last offset depends on whether a checkpoint has preceded the kill.
+    let node = &nodes.all[0];
+    assert_named(&nodes, 45, *damaged_offsets(node, TOPIC)[0].end());
+    assert!(health(node).to_string().contains(WARNING));
+    assert!(shell::diagnosis(node.address()).contains(WARNING));
+
+    let accept = format!("partition accept-loss {TOPIC} --yes -b {}", node.bootstrap());
+    assert!(passes(gofka_command().args(accept.split(' '))).contains(WARNING));
+    until_ok(|| nodes.check_health());
 }
 
 #[test]

@@ -108,6 +108,9 @@ pub const REPAIR: i32 = 7_033;
 /// See [`REPAIR`].
 pub const ONLY_VERIFIED: &[u8] = &[1];
 
+/// In Fetch between brokers: the first batch may not exceed the size limit either.
+pub const STRICT_MAX_BYTES: i32 = 7_034;
+
 /// A replica with missing or corrupt records.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct DamagedReplica {
@@ -119,6 +122,9 @@ pub struct DamagedReplica {
     pub offsets: Vec<(i64, i64)>,
     /// The same for intact records with transactions whose markers may be among them.
     pub undecided: Option<(i64, i64)>,
+    /// The first offset that new records may share with lost ones, if the node does not know where
+    /// those ended.
+    pub reused_from: Option<i64>,
     /// Why the last repair has failed; `None` until one has.
     pub repair_error: Option<String>,
 }
@@ -128,6 +134,17 @@ impl DamagedReplica {
     pub fn describe_offsets(&self) -> String {
         let ranges = self.offsets.iter().map(|(first, last)| format!("{first} to {last}"));
         ranges.collect::<Vec<_>>().join(", ")
+    }
+
+    /// What an operator has to know if offsets may have been assigned twice.
+    pub fn describe_reuse(&self) -> Option<String> {
+        let offset = self.reused_from?;
+
+        Some(format!(
+            "records from offset {offset} on may be lost too, and new records get their offsets, \
+             so reset any consumer group that had read past offset {} before the loss to {offset}",
+            offset - 1
+        ))
     }
 }
 
@@ -139,7 +156,8 @@ impl std::fmt::Display for DamagedReplica {
         }
 
         let offsets = self.describe_offsets();
-        write!(f, "{topic}-{partition} has missing or corrupt records at offsets {offsets}")
+        write!(f, "{topic}-{partition} has missing or corrupt records at offsets {offsets}")?;
+        self.describe_reuse().map_or(Ok(()), |reuse| write!(f, " ({reuse})"))
     }
 }
 

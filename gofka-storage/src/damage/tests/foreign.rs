@@ -219,6 +219,60 @@ fn a_missing_directory_that_began_just_before_a_kill_counts_as_lost() {
     assert_eq!(replica.log.lost_end(), Some(Offset(31)));
 }
 
+/// Gives the log directory another inode, as a copy has.
+fn copy_directory(home: &Home) {
+    let root = home.root.path();
+    let old = root.with_extension("old");
+    fs::rename(root, &old).unwrap();
+    fs::create_dir(root).unwrap();
+
+    for entry in fs::read_dir(&old).unwrap().map(Result::unwrap) {
+        fs::rename(entry.path(), root.join(entry.file_name())).unwrap();
+    }
+    fs::remove_dir(old).unwrap();
+}
+
+#[test]
+fn a_copy_of_a_killed_node_reports_what_it_lacks() {
+    let home = killed_early("values");
+    copy_directory(&home);
+    let whole = Replica::open(home);
+    assert_eq!((whole.log.log_end_offset(), whole.log.lost_end()), (Offset(35), None));
+
+    let home = killed_early("values");
+    copy_directory(&home);
+    fs::remove_file(&segments(&home)[3].1).unwrap();
+    assert_eq!(Replica::open(home).log.lost_end(), Some(Offset(31)));
+
+    let home = killed_early("values");
+    copy_directory(&home);
+    fs::remove_dir_all(home.log_dir()).unwrap();
+    let replica = Replica::open(home);
+    replica.dirs.note_missing(&replica.log, NOW);
+    assert_eq!(replica.log.lost_end(), Some(Offset(31)));
+}
+
+#[test]
+fn only_an_end_that_is_lost_after_a_crash_may_cause_a_reuse_of_offsets() {
+    let stopped = with_records(config(), "values", 35).stop();
+    let killed = with_records(config(), "values", 35).kill();
+
+    for (home, reused_from) in
+        [(stopped, None), (killed, Some(Offset(35))), (killed_early("values"), Some(Offset(31)))]
+    {
+        fs::remove_file(&segments(&home)[3].1).unwrap();
+        let replica = Replica::open(Replica::open(home).kill());
+        replica.log.skip_lost_end().unwrap();
+        assert_eq!(replica.log.reused_from(), reused_from);
+
+        let replica = Replica::open(replica.stop());
+        assert_eq!(replica.log.reused_from(), reused_from);
+
+        replica.accept_loss();
+        assert_eq!(replica.log.reused_from(), None);
+    }
+}
+
 #[test]
 fn a_segment_that_the_log_has_removed_itself_is_not_lost() {
     let truncate = |replica: &Replica| replica.dirs.truncate(&replica.log, Offset(15), NOW);

@@ -100,6 +100,7 @@ fn replication() -> ReplicationMetrics {
                 partition: 1,
                 offsets: vec![(5, 9), (20, 21)],
                 undecided: None,
+                reused_from: None,
                 repair_error: None,
             }],
             repairs: 53,

@@ -148,6 +148,7 @@ impl Partition {
             partition: name.partition.0,
             offsets: self.log.damaged_offsets().into_iter().map(inclusive).collect(),
             undecided: self.log.undecided_offsets().map(inclusive),
+            reused_from: self.log.reused_from().map(|offset| offset.0),
             repair_error: self.shared.repairs.last_error(name).map(|error| error.to_string()),
         })
     }

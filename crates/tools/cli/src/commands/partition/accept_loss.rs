@@ -53,6 +53,11 @@ impl AcceptLoss {
             }
         }
 
+        for (_, replica @ DamagedReplica { topic, partition, .. }) in &damaged {
+            if let Some(reuse) = replica.describe_reuse() {
+                user_messages::say(&format!("in {topic}-{partition}, {reuse}"));
+            }
+        }
         if damaged.is_empty() || self.dry_run {
             return output.print_or(&table(&damaged), "these partitions have no known damage");
         }
