@@ -237,6 +237,12 @@ impl Controller {
         QuorumContact { silence, is_leader }
     }
 
+    /// Notes that bytes from `member` still arrive over a link that has become slow.
+    pub fn note_slow_transfer(&self, member: NodeId) {
+        let node = &self.inner.node;
+        node.peers.contacts.note_slow_transfer(member, node.now());
+    }
+
     /// Whether most voters refuse connections. A firewall can do that too, so this only allows
     /// reads of committed records, and never extends a lease.
     pub fn are_voters_down(&self) -> bool {

@@ -8,7 +8,7 @@ use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::cluster::admin_client::AdminClient;
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
-use compat_tests::process::{Process, eventually};
+use compat_tests::process::{Process, eventually, kcat_command};
 use compat_tests::raw::{Client, NONE, Producer};
 use compat_tests::setup::{self, Tool};
 use compat_tests::time_limits::HANG;
@@ -133,7 +133,7 @@ fn start_kcat(node: &Broker, arguments: &[&str], count: usize, bytes: usize) -> 
     let input = tempfile::NamedTempFile::new().unwrap();
     fs::write(&input, ("x".repeat(bytes) + "\n").repeat(count)).unwrap();
 
-    let mut kcat = Command::new("kcat");
+    let mut kcat = kcat_command();
     kcat.args(["-P", "-b", &node.bootstrap()]).args(arguments);
     kcat.stdin(input.reopen().unwrap()).stdout(Stdio::piped()).stderr(Stdio::piped());
     Process::spawn(&mut kcat, None).expect("kcat starts")
@@ -208,6 +208,32 @@ fn small_records_pass_a_large_one_on_a_slow_link() {
 }
 
 #[test]
+fn small_records_pass_the_copy_of_a_large_one() {
+    const LARGE_BYTES: usize = 38_000_000;
+    if !namespace::is_private() {
+        return namespace::test_again(&[Tool::Kcat], 3 * HANG);
+    }
+    let cluster =
+        Cluster::start(Kind::Gofka, &[("message.max.bytes", "40000000")], Environment::Hosts);
+    let node = &cluster.nodes[0];
+    shell::output_at(node, "topic create large quiet -p 1 -r 1");
+    shell::output_at(node, "partition move large quiet --replicas 0 --wait");
+
+    let mut client = Client::connect(node.address());
+    assert!(eventually(HANG, || client.send("large", 0, &[&vec![b'x'; LARGE_BYTES]]).0 == NONE));
+    cluster.network.as_ref().expect("hosts").limit(1, "8mbit");
+
+    // The empty partition joins the ISR with the fetch that brings the large record.
+    shell::output_at(node, "partition move large quiet --replicas 0,1");
+    let is_copied = |topic| cluster.view(topic).expect("the topic").partitions[0].in_sync.len() > 1;
+    assert!(eventually(HANG, || is_copied("quiet")));
+    assert_delivers(start_kcat(node, &["-t", "quiet", "-X", "batch.num.messages=1"], 10, 2_000));
+
+    assert!(is_copied("quiet"), "the follower has left the ISR");
+    assert!(!is_copied("large"), "the large record has come first");
+}
+
+#[test]
 fn transactions_that_are_too_wide_can_be_aborted_and_narrow_ones_commit() {
     const PRODUCERS: usize = 40;
     Tool::Python.ensure();
@@ -232,7 +258,7 @@ fn transactions_that_are_too_wide_can_be_aborted_and_narrow_ones_commit() {
     let wide = PRODUCERS - refusals.lines().count();
     let expected =
         "first\n".repeat(PRODUCERS) + &"wide\n".repeat(wide) + &"narrow\n".repeat(PRODUCERS);
-    let mut kcat = Command::new("kcat");
+    let mut kcat = kcat_command();
     kcat.args(["-C", "-q", "-b", &node.bootstrap(), "-t", TOPIC, "-p", "0"]);
     kcat.args(["-c", &expected.lines().count().to_string()]);
     kcat.stdout(Stdio::piped()).stderr(Stdio::piped());

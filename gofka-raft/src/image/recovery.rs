@@ -17,7 +17,7 @@ const LIMITED_WAITS_LEVEL: i16 = 2;
 const HANDOVERS_LEVEL: i16 = 3;
 
 impl BrokerImage {
-    /// Whether a replication stream may send it a batch in pieces.
+    /// Whether it sends and receives records in pieces, in replication streams and in fetches.
     pub fn accepts_pieces(&self) -> bool {
         self.coordinates_handovers()
     }

@@ -55,9 +55,21 @@ impl Contacts {
         if let Some(Contact::Heard(before)) =
             self.members.lock().insert(member, Contact::Heard(now))
         {
-            let lateness = now.since(before).saturating_sub(HEARTBEAT);
-            self.delays.lock().entry(member).or_default().patience.note(lateness, now);
+            self.note_gap(member, before, now);
         }
+    }
+
+    /// Notes that a slow link still brings bytes from `member`. An overdue heartbeat is then late,
+    /// and not missing.
+    pub(crate) fn note_slow_transfer(&self, member: NodeId, now: MonotonicMs) {
+        if let Some(Contact::Heard(before)) = self.of(member) {
+            self.note_gap(member, before, now);
+        }
+    }
+
+    fn note_gap(&self, member: NodeId, heard: MonotonicMs, now: MonotonicMs) {
+        let lateness = now.since(heard).saturating_sub(HEARTBEAT);
+        self.delays.lock().entry(member).or_default().patience.note(lateness, now);
     }
 
     /// Notes how long a heartbeat has taken. A queue on the link shows here before any gap does.
@@ -212,6 +224,16 @@ mod tests {
             contacts.note_round_trip(LEADER, Duration::from_millis(round_trip_ms), MonotonicMs(0));
             assert_eq!(contacts.extra_time(LEADER).as_millis(), expected_ms);
         }
+    }
+
+    #[test]
+    fn a_slow_transfer_gives_extra_time_only_while_a_heartbeat_is_overdue() {
+        let contacts = heard_at([0]);
+        for (now, expected_ms) in [(350, 0), (500, 2_000), (3_000, 7_500), (20_000, 7_500)] {
+            contacts.note_slow_transfer(LEADER, MonotonicMs(now));
+            assert_eq!(contacts.extra_time(LEADER).as_millis(), expected_ms);
+        }
+        assert_eq!(contacts.of(LEADER), Some(Contact::Heard(MonotonicMs(0))));
     }
 
     #[test]

@@ -9,7 +9,9 @@ use gofka_core::leader_lease::QuorumContact;
 use gofka_node::transport::Duplex;
 use gofka_raft::{AlterPartitions, Controller, IsrChange, PartitionState, PeerError};
 use gofka_replicas::replication::{Arrivals, Links, Reply};
+use gofka_wire::ApiKey;
 
+use super::internal::keys::PACED_FETCH;
 use super::internal::{Calls, Destination};
 
 /// This broker as a member of its cluster.
@@ -27,6 +29,18 @@ impl ClusterLinks {
     fn address_of(&self, node: NodeId) -> Result<String, PeerError> {
         let unknown = || PeerError::Unreachable("the address of the node is unknown".to_owned());
         self.controller.address_of(node).ok_or_else(unknown)
+    }
+
+    /// The API key under which `node` gets a request with `key`.
+    fn paced_if_possible(&self, node: NodeId, key: i16) -> i16 {
+        if key != ApiKey::Fetch as i16 {
+            return key;
+        }
+
+        match self.controller.image().brokers.get(&node) {
+            Some(broker) if broker.accepts_pieces() => PACED_FETCH,
+            _ => key,
+        }
     }
 
     fn destination<'a>(&self, node: NodeId, address: &'a str) -> Destination<'a> {
@@ -55,6 +69,7 @@ impl Links for ClusterLinks {
     ) -> Reply<'a, Bytes, PeerError> {
         Box::pin(async move {
             let address = self.address_of(node)?;
+            let api = (self.paced_if_possible(node, api.0), api.1);
             self.calls.transfer(self.destination(node, &address), api, &body, limit, arrivals).await
         })
     }
@@ -68,6 +83,10 @@ impl Links for ClusterLinks {
 
     fn quorum_contact(&self) -> QuorumContact {
         self.controller.quorum_contact()
+    }
+
+    fn note_slow_transfer(&self, node: NodeId) {
+        self.controller.note_slow_transfer(node);
     }
 
     fn refresh(&self) -> Reply<'_, Offset, ApiError> {

@@ -1,6 +1,7 @@
 //! The parts that a message is sent in. Records stay in their files until they reach the socket.
 
 use std::fs::File;
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -31,6 +32,19 @@ impl Part {
         match self {
             Self::Bytes(bytes) => bytes.len(),
             Self::File(range) => range.len,
+        }
+    }
+
+    /// These bytes of it.
+    #[must_use]
+    pub fn slice(&self, bytes: Range<usize>) -> Self {
+        match self {
+            Self::Bytes(all) => Self::Bytes(all.slice(bytes)),
+            Self::File(all) => Self::File(FileRange {
+                file: Arc::clone(&all.file),
+                position: all.position + bytes.start as u64,
+                len: bytes.len(),
+            }),
         }
     }
 

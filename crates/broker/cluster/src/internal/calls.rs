@@ -24,10 +24,10 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 
 use super::deadline::{self, Deadlines};
-use super::frame;
-use super::keys::{AUTHORITY_KEY, REGISTRY_DELETE, REPLICATION_STREAM};
+use super::keys::{AUTHORITY_KEY, PACED_FETCH, REGISTRY_DELETE, REPLICATION_STREAM};
 use super::link::{Link, connect};
 use super::secret::{ClusterSecret, Purpose};
+use super::{frame, paced};
 
 /// Connections kept for one address.
 const IDLE_MAX: usize = 8;
@@ -303,7 +303,11 @@ impl Connection {
 
         let correlation_id = self.deadlines.send(deadline, timer_now());
         frame::send(&self.link, frame::request(key, version, correlation_id, body)).await?;
-        frame::receive_reply(&self.link, correlation_id, arrivals).await
+        if key == PACED_FETCH {
+            paced::receive(&self.link, correlation_id, arrivals).await
+        } else {
+            frame::receive_reply(&self.link, correlation_id, arrivals).await
+        }
     }
 }
 

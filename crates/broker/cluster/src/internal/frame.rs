@@ -118,7 +118,24 @@ pub(super) async fn receive_reply(
     correlation_id: i32,
     arrivals: &Arrivals,
 ) -> io::Result<Bytes> {
-    let frame = read_lone_frame(stream, arrivals).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
+    reply_body(read_lone_frame(stream, arrivals).await?, correlation_id)
+}
+
+/// The same for a response that others may follow at once.
+pub(super) async fn receive_one_reply(
+    stream: &impl Transport,
+    correlation_id: i32,
+    arrivals: &Arrivals,
+) -> io::Result<Bytes> {
+    tokio::task::consume_budget().await;
+
+    let received = BytesMut::with_capacity(SIZE_BYTES);
+    let frame = read_frame(stream, received, MEMBER_FRAME_BYTES_MAX, arrivals).await?;
+    reply_body(frame, correlation_id)
+}
+
+fn reply_body(frame: Option<Bytes>, correlation_id: i32) -> io::Result<Bytes> {
+    let frame = frame.ok_or(io::ErrorKind::UnexpectedEof)?;
     match frame.split_first_chunk::<4>() {
         Some((id, _)) if i32::from_be_bytes(*id) == correlation_id => Ok(frame.slice(4..)),
         _ => Err(io::Error::new(

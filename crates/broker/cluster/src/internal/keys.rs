@@ -26,6 +26,8 @@ pub const BACKUP: i16 = 21_010;
 pub const MIRROR: i16 = 21_011;
 /// A broker turns the connection into a tunnel for its HTTP clients, see `rest/src/tunnel/`.
 pub const REST_TUNNEL: i16 = 21_012;
+/// A Fetch whose response comes in pieces, see `paced.rs`.
+pub const PACED_FETCH: i16 = 21_013;
 
 /// The start of the response to a plaintext [`HELLO`] if TLS is required. The CA certificates
 /// follow, as JSON. It has the length of the nonce that it replaces.

@@ -13,8 +13,10 @@ pub mod frame;
 mod hello;
 pub mod keys;
 pub mod link;
+mod paced;
 pub mod secret;
 
 pub use calls::{Calls, Destination};
 pub use deadline::Deadlines;
+pub use paced::PacedResponses;
 pub use secret::ClusterSecret;

@@ -13,12 +13,12 @@ use gofka_assembly::{Broker, Served, limits};
 use gofka_auth::principal::Principal;
 use gofka_cluster::internal::frame::{self, Request};
 use gofka_cluster::internal::keys::{
-    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, REGISTRY_DELETE,
+    AUTHORITY_KEY, BACKUP, DISK_REPORT, ENROL, LOG_SUMMARIES, MIRROR, PACED_FETCH, REGISTRY_DELETE,
     REGISTRY_QUESTION, REPLICATION_STREAM, REST_TUNNEL,
 };
 use gofka_cluster::internal::link::{Link, key_of_peer};
 use gofka_cluster::internal::secret::{ClusterSecret, Purpose};
-use gofka_cluster::internal::{Deadlines, enrolment};
+use gofka_cluster::internal::{Deadlines, PacedResponses, enrolment};
 use gofka_cluster::{disk_report, log_comparison};
 use gofka_core::containment::contain_future;
 use gofka_node::clock::{Clock, timer_now};
@@ -334,6 +334,7 @@ async fn serve_broker(
     shared: &Shared,
 ) -> io::Result<()> {
     let info = Arc::new(ConnectionInfo::new(0, ends.peer, ends.local, shared.listener.clone()));
+    let mut paced = PacedResponses::default();
     let mut next = Some(first);
     while let Some(request) = next {
         if request.key == REPLICATION_STREAM {
@@ -345,6 +346,7 @@ async fn serve_broker(
             return Box::pin(serve_tunnel(link, request, shared)).await;
         }
         let id = request.correlation_id;
+        let is_paced = request.key == PACED_FETCH;
         let (parts, permit) = match PeerApi::from_key(request.key) {
             Some(api) => (
                 vec![quorum_request(&link, (api, request.body), &mut connection, shared).await],
@@ -377,7 +379,11 @@ async fn serve_broker(
                 }
             }
         };
-        respond(&link, id, parts).await?;
+        if is_paced {
+            paced.send(&link, id, parts).await?;
+        } else {
+            respond(&link, id, parts).await?;
+        }
         drop(permit);
         next = next_request(&link, &mut deadlines, slot, shared).await?;
     }
@@ -396,14 +402,18 @@ async fn keepers_request(broker: &Broker, request: &Request) -> Vec<u8> {
 async fn lead_stream(link: Link, request: Request, shared: &Shared) -> io::Result<()> {
     let opening = Opening::decode(&request.body)?;
     let (link, served) = (Arc::new(link), shared.served.clone());
-    let partitions =
-        served.broker.get().ok_or(io::ErrorKind::ConnectionAborted)?.partitions.clone();
+    let broker = served.broker.get().ok_or(io::ErrorKind::ConnectionAborted)?;
+    let partitions = broker.partitions.clone();
+    let controller = broker.controller.clone();
+    let note_slow = Box::new(move || controller.note_slow_transfer(opening.replica));
+
     frame::reply(&*link, request.correlation_id, &[]).await?;
     let is_trusted = {
         let link = link.clone();
         move || served.may_use(&link) && served.is_from(&link, opening.replica)
     };
-    let stream = stream::lead(Duplex::new(link, is_trusted), opening, partitions, shared.clock);
+    let connection = Duplex::new(link, is_trusted);
+    let stream = stream::lead(connection, opening, partitions, shared.clock, note_slow);
     shared.streams.run(contain_future(stream)).await.unwrap_or(Ok(()))
 }
 
@@ -430,6 +440,7 @@ async fn follower(
 ) -> io::Result<ResponseParts> {
     let invalid = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let Request { key, version, body, .. } = request;
+    let key = if key == PACED_FETCH { ApiKey::Fetch as i16 } else { key };
     let entry =
         gofka_api::find(key).filter(|entry| is_for_members(key) && entry.api.serves(version));
     let entry = entry.ok_or_else(|| {

@@ -21,6 +21,5 @@ pub use fair_queue::{FairQueue, Turn, Usage};
 pub use handshake_pace::HandshakePace;
 pub use log_limiter::LogLimiter;
 pub use memory::{MemoryBudget, MemoryPermit};
-pub use socket::advance;
 pub use socket::{Transport, send as send_parts};
 pub use tls::TlsStream;

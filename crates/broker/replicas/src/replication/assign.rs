@@ -19,11 +19,13 @@ use super::fetcher::Fetcher;
 use super::stream::{self, Handover};
 use crate::partition::TopicEntry;
 
-/// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting.
+/// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting,
+/// and neither do those that are not in sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct Lane {
     leader: NodeId,
     syncs: bool,
+    is_in_sync: bool,
     number: u64,
 }
 
@@ -66,13 +68,17 @@ pub(super) async fn run(options: Arc<ReplicationOptions>, tasks: Tasks) {
 /// Starts a fetcher, and the task of its stream, which ends with it.
 fn start(
     options: Arc<ReplicationOptions>,
-    Lane { leader, syncs, .. }: Lane,
+    Lane { leader, syncs, is_in_sync, .. }: Lane,
     assigned: watch::Receiver<Assigned>,
     tasks: &Tasks,
 ) {
-    let (handover, ended) = (Arc::new(Handover::default()), CancellationToken::new());
-    let stream = stream::follow(options.clone(), leader, handover.clone());
-    tasks.spawn(ended.clone().run_until_cancelled_owned(stream));
+    let handover = Arc::new(Handover::default());
+    let ended = CancellationToken::new();
+    if is_in_sync {
+        let stream = stream::follow(options.clone(), leader, handover.clone());
+        tasks.spawn(ended.clone().run_until_cancelled_owned(stream));
+    }
+
     tasks.spawn(async move {
         Fetcher { options, leader, syncs, assigned, handover }.run().await;
         ended.cancel();
@@ -143,17 +149,20 @@ fn assign(
     for partition in topic.here() {
         let Some(following) = partition.following() else { continue };
         let key = partition.id();
+        let name = partition.name();
+        let known = image.partition(name.topic.as_str(), name.partition);
+        let is_in_sync = known.is_some_and(|known| known.isr.contains(&node));
+
         let lane = Lane {
             leader: following.leader,
             syncs: partition.config().durability == Durability::Fsync,
+            is_in_sync,
             number: BuildHasherDefault::<DefaultHasher>::default().hash_one(key) % fetchers,
         };
-        let name = partition.name();
-        let known = image.partition(name.topic.as_str(), name.partition);
         let follower = Follower {
             partition: partition.clone(),
             epoch: following.epoch,
-            is_in_sync: known.is_some_and(|known| known.isr.contains(&node)),
+            is_in_sync,
             limit: known.and_then(|known| partition.copy_limit(known)),
         };
         lanes.entry(lane).or_default().push(follower);

@@ -11,10 +11,15 @@ use std::time::Duration;
 use gofka_node::clock::timer_now;
 
 use super::session::Key;
+use super::wire::ResponseSize;
 use crate::partition::Partition;
 
 /// How much longer a step may take than the quickest one, which shows the mere latency.
 const STEP_TIME: Duration = Duration::from_millis(100);
+/// A response has at least one whole batch, so it can take much longer than a step should.
+const LONG_FETCH: Duration = Duration::from_secs(1);
+/// After this many fetches, the next one takes a partition with few new records into the ISR.
+const SHORT_FETCHES: u8 = 2;
 const STEP_BYTES_MIN: u64 = 64 << 10;
 /// Fewer bytes of one partition are not worth a sync of their own.
 const SYNCED_BYTES_MIN: u64 = STEP_BYTES_MIN / 4;
@@ -29,6 +34,7 @@ pub(super) struct CopySteps {
     bytes: u64,
     time: Duration,
     unsynced: HashMap<Key, Arc<Partition>>,
+    short_fetches_left: u8,
 }
 
 /// What one response has brought for a replica that is not in sync.
@@ -39,16 +45,33 @@ pub(super) struct Copied {
 
 impl CopySteps {
     pub(super) fn new() -> Self {
-        Self { size: StepSize::new(), bytes: 0, time: Duration::ZERO, unsynced: HashMap::new() }
+        Self {
+            size: StepSize::new(),
+            bytes: 0,
+            time: Duration::ZERO,
+            unsynced: HashMap::new(),
+            short_fetches_left: SHORT_FETCHES,
+        }
     }
 
-    /// The most that a response should have.
-    pub(super) fn fetch_bytes_max(&self) -> i32 {
-        i32::try_from(self.size.bytes).unwrap_or(i32::MAX)
+    /// Short fetches come first, and follow each long one. Otherwise a partition with a few small
+    /// records would never join the ISR, or would hold up commits while it waits to.
+    pub(super) fn response_size(&self) -> ResponseSize {
+        if self.short_fetches_left > 0 {
+            return ResponseSize::AtMost(STEP_BYTES_MIN as i32);
+        }
+
+        ResponseSize::About(i32::try_from(self.size.bytes).unwrap_or(i32::MAX))
     }
 
     /// Notes a response that was fetched and appended within `time`.
     pub(super) fn note(&mut self, copied: Vec<Copied>, response_bytes: u64, time: Duration) {
+        if self.short_fetches_left > 0 {
+            self.short_fetches_left -= 1;
+        } else if time > LONG_FETCH {
+            self.short_fetches_left = SHORT_FETCHES;
+        }
+
         let is_behind = |one: &Copied| one.partition.lacks().is_some_and(|records| records > 0);
         if response_bytes < self.size.bytes / 2 && !copied.iter().any(is_behind) {
             // The replicas have caught up or are throttled, so the time was spent waiting.
@@ -138,6 +161,17 @@ mod tests {
             }
         };
         tokio::time::timeout(Duration::from_secs(60), synced).await.expect("a sync");
+    }
+
+    #[test]
+    fn two_short_fetches_come_first_and_follow_a_long_one() {
+        let mut steps = CopySteps::new();
+        let are_short = [10, 10, 900, 3_000, 3_000, 3_000, 10].map(|time_ms| {
+            let is_short = matches!(steps.response_size(), ResponseSize::AtMost(_));
+            steps.note(Vec::new(), 100_000, Duration::from_millis(time_ms));
+            is_short
+        });
+        assert_eq!(are_short, [true, true, false, false, true, true, false]);
     }
 
     /// The duration of the 30th step, in milliseconds.

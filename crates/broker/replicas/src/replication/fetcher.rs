@@ -2,8 +2,11 @@
 //!
 //! Each fetcher is a task that `assign` starts, updates and stops. A fetch waits at the leader for
 //! records. It is abandoned when partitions change, because a new leader commits nothing until its
-//! followers have fetched, but not while its response is arriving. An in-sync partition moves to
-//! the stream after a response without an error, and returns if it leaves the stream.
+//! followers have fetched, but not while its response is arriving.
+//!
+//! Either all or none of a fetcher's partitions are in sync, so no commit waits for a copy. An
+//! in-sync partition moves to the stream after a response without an error, and returns if it
+//! leaves the stream. That response is small, because only the stream can split a large batch.
 
 use std::collections::{HashMap, HashSet};
 use std::pin::pin;
@@ -28,7 +31,7 @@ use super::copy_steps::{Copied, CopySteps};
 use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
 use super::stream::Handover;
-use super::wire::{self, FetchedPartition};
+use super::wire::{self, FetchedPartition, ResponseSize};
 use super::{Arrivals, ReplicationOptions};
 use crate::partition::{Followed, Following, ReplicationLimit};
 
@@ -44,6 +47,8 @@ const CROWDED_PAUSE: Duration = Duration::from_secs(1);
 const REPAIR_PAUSE: Duration = Duration::from_millis(100);
 /// Before it is asked again how long copying has to wait: the limit may have been raised.
 const LIMITED_PAUSE: Duration = Duration::from_secs(1);
+/// The most that a fetch brings for partitions that the stream takes next.
+const BYTES_BEFORE_STREAM: i32 = 64 << 10;
 
 /// One leader's fetcher.
 pub(super) struct Fetcher {
@@ -87,11 +92,10 @@ impl Fetcher {
             match changed {
                 None => {}
                 Some(true) => {
-                    let mut next = FetcherState::new(&self.not_streamed(), &state.rounds);
+                    let next = FetcherState::new(&self.not_streamed(), &state.rounds);
                     let mut session = state.session;
                     session.restart();
-                    let steps = next.steps.take().map(|new| state.steps.unwrap_or(new));
-                    state = FetcherState { session, steps, ..next };
+                    state = FetcherState { session, steps: state.steps, ..next };
                 }
                 Some(false) => return,
             }
@@ -156,10 +160,11 @@ impl Fetcher {
         let wait_max = self.options.settings.wait_max * if state.is_idle { 2 } else { 1 };
         let wait = rest_over.map_or(wait_max, |until| until.duration_since(now).min(wait_max));
         let is_first = std::mem::take(&mut state.is_new);
-        let wait = if is_first { Duration::ZERO } else { wait };
-        ends_soon.store(is_first, Ordering::Relaxed);
-        let max_bytes = state.steps.as_ref().map_or(i32::MAX, CopySteps::fetch_bytes_max);
-        let body = wire::encode(&self.options, &request, wait, max_bytes);
+        let size = self.response_size(state);
+        let is_immediate = is_first || matches!(size, ResponseSize::AtMost(_));
+        let wait = if is_immediate { Duration::ZERO } else { wait };
+        ends_soon.store(is_immediate, Ordering::Relaxed);
+        let body = wire::encode(&self.options, &request, wait, size);
         let limit = wait + ANSWER_LIMIT;
         let answer =
             self.options.links.transfer(self.leader, wire::FETCH, body, limit, arrivals).await;
@@ -181,14 +186,24 @@ impl Fetcher {
         }
     }
 
+    fn response_size(&self, state: &FetcherState) -> ResponseSize {
+        match &state.steps {
+            Some(steps) => steps.response_size(),
+            None if self.may_stream() => ResponseSize::AtMost(BYTES_BEFORE_STREAM),
+            None => ResponseSize::About(i32::MAX),
+        }
+    }
+
+    fn may_stream(&self) -> bool {
+        // Who sets a minimum wants the leader to wait for more records.
+        self.options.settings.min_bytes <= 1
+            && self.options.partitions.applied().borrow().compares_logs()
+            && self.handover.is_open(timer_now())
+    }
+
     /// Gives the partitions that have caught up to the stream, if the cluster has streams.
     fn hand_over(&self, state: &mut FetcherState) {
-        // Who sets a minimum wants the leader to wait for more records.
-        let may_stream = !state.caught_up.is_empty()
-            && self.options.settings.min_bytes <= 1
-            && self.options.partitions.applied().borrow().compares_logs()
-            && self.handover.is_open(timer_now());
-        if may_stream {
+        if !state.caught_up.is_empty() && self.may_stream() {
             let FetcherState { caught_up, followers, moved, .. } = state;
             moved.extend(&*caught_up);
             self.handover.offer(caught_up.drain().filter_map(|key| followers.remove(&key)));

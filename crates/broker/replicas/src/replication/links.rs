@@ -55,6 +55,9 @@ pub trait Links: std::fmt::Debug + Send + Sync + 'static {
     /// What this broker knows of the controllers.
     fn quorum_contact(&self) -> QuorumContact;
 
+    /// Notes that bytes from `node` still arrive over a link that has become slow.
+    fn note_slow_transfer(&self, node: NodeId);
+
     /// Waits until the metadata has all that was committed when this was called; where it ends.
     fn refresh(&self) -> Reply<'_, Offset, ApiError>;
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId, TopicPartition};
 use gofka_core::replica::LeaderResponse;
-use gofka_core::tagged_fields::{ONLY_VERIFIED, REPAIR};
+use gofka_core::tagged_fields::{ONLY_VERIFIED, REPAIR, STRICT_MAX_BYTES};
 use gofka_wire::ApiKey;
 use gofka_wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
@@ -57,13 +57,20 @@ pub(super) struct Response {
     pub(super) partitions: Vec<FetchedPartition>,
 }
 
-/// The body of `request`, which waits for records at most so long, and asks for `max_bytes` unless
-/// the settings allow less.
+/// The bytes of records that a follower asks for, unless its settings allow less.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum ResponseSize {
+    /// The first batch may be larger.
+    About(i32),
+    AtMost(i32),
+}
+
+/// The body of `request`, which waits for records at most so long.
 pub(super) fn encode(
     options: &ReplicationOptions,
     request: &Request,
     wait: Duration,
-    max_bytes: i32,
+    size: ResponseSize,
 ) -> Vec<u8> {
     let settings = &options.settings;
     let mut topics: Vec<FetchTopic> = Vec::new();
@@ -80,7 +87,9 @@ pub(super) fn encode(
     let replica = ReplicaState::default()
         .with_replica_id(options.node.0.into())
         .with_replica_epoch(options.epoch.0);
-    let request = FetchRequest::default()
+
+    let (ResponseSize::About(max_bytes) | ResponseSize::AtMost(max_bytes)) = size;
+    let mut request = FetchRequest::default()
         .with_replica_state(replica)
         .with_max_wait_ms(i32::try_from(wait.as_millis()).unwrap_or(i32::MAX))
         .with_min_bytes(settings.min_bytes)
@@ -89,6 +98,9 @@ pub(super) fn encode(
         .with_session_epoch(request.session_epoch)
         .with_topics(topics)
         .with_forgotten_topics_data(forgotten.collect());
+    if let ResponseSize::AtMost(_) = size {
+        request.unknown_tagged_fields.insert(STRICT_MAX_BYTES, Bytes::new());
+    }
     call_body(&request, VERSION)
 }
 

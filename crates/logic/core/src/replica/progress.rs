@@ -69,14 +69,18 @@ impl Progress {
     }
 
     /// The same follower with newer metadata. If it was removed from the ISR, perhaps for a full
-    /// disk, its earlier progress does not let it rejoin.
+    /// disk, its earlier progress does not let it rejoin. Nor does its progress from before it was
+    /// allowed to join hold up commits, because its next fetch may be seconds away.
     pub(super) fn with(&self, replica: Replica) -> Self {
         let mut next = Self { replica, ..self.clone() };
         if replica != self.replica {
             next.unpark();
         }
         let was_taken_out = self.replica.in_isr && !replica.in_isr;
-        next.caught_up_at = next.caught_up_at.filter(|_| !was_taken_out);
+        let is_newly_allowed = !replica.in_isr && !self.may_join() && next.may_join();
+        if was_taken_out || is_newly_allowed {
+            next.caught_up_at = None;
+        }
         next
     }
 

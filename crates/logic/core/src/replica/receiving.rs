@@ -40,6 +40,11 @@ impl Receiving {
         here.epoch == self.epoch && here.position.offset == append.from
     }
 
+    /// Whether something other than the stream has appended to a log that is at `here`.
+    pub fn is_overtaken(&self, here: &Following) -> bool {
+        here.epoch == self.epoch && here.position.offset > self.end
+    }
+
     /// Notes that the records of `append` are in the log.
     pub fn appended(&mut self, append: &Append) {
         self.end = append.next;

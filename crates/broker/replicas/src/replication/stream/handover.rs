@@ -41,6 +41,19 @@ pub(super) struct Changes {
     pub(super) stopped: Vec<Id>,
 }
 
+impl State {
+    /// False if subscription `id` has ended already.
+    fn unstream(&mut self, key: Key, id: Id) -> bool {
+        if self.streamed.get(&key) != Some(&id) {
+            return false;
+        }
+
+        self.streamed.remove(&key);
+        self.fetched.insert(key);
+        true
+    }
+}
+
 impl Handover {
     /// Whether the stream takes partitions.
     pub(crate) fn is_open(&self, now: Instant) -> bool {
@@ -103,10 +116,15 @@ impl Handover {
     /// Returns the partition of subscription `id` to the fetcher.
     pub(super) fn give_back(&self, key: Key, id: Id) {
         let state = &mut *self.state.lock();
-        if state.streamed.get(&key) == Some(&id) {
-            state.streamed.remove(&key);
-            state.fetched.insert(key);
+        if state.unstream(key, id) {
             self.close(state);
+        }
+    }
+
+    /// The same without the [`PAUSE`], for a cause that has ended.
+    pub(super) fn give_back_for_one_fetch(&self, key: Key, id: Id) {
+        if self.state.lock().unstream(key, id) {
+            self.for_fetcher.notify_one();
         }
     }
 

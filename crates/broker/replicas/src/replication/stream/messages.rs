@@ -84,6 +84,17 @@ pub(super) fn decode<T: DeserializeOwned>(frame: &Bytes) -> io::Result<(T, Bytes
     Ok((message, frame.slice(frame.len() - rest.len()..)))
 }
 
+/// A leader's message, its piece if it has one, and the bytes of its records.
+pub(super) fn decode_from_leader(frame: &Bytes) -> io::Result<(FromLeader, Option<Piece>, Bytes)> {
+    let (message, rest): (FromLeader, _) = decode(frame)?;
+    if !message.is_empty() || rest.is_empty() {
+        return Ok((message, None, rest));
+    }
+
+    let (piece, records) = decode(&rest)?;
+    Ok((message, Some(piece), records))
+}
+
 pub(super) fn invalid() -> io::Error {
     io::Error::new(ErrorKind::InvalidData, "received an invalid message in a replication stream")
 }

@@ -21,3 +21,4 @@ pub(super) use handover::Handover;
 pub use messages::Opening;
 pub(super) use receiver::follow;
 pub use sender::lead;
+pub use window_size::WindowSize;

@@ -3,12 +3,11 @@
 //! A stream has one such batch at a time. The smaller batches of other partitions travel between
 //! its pieces.
 
-use std::collections::VecDeque;
 use std::io;
 
 use bytes::{Bytes, BytesMut};
 use gofka_core::replica::Append;
-use gofka_node::transport::{MEMBER_FRAME_BYTES_MAX, advance};
+use gofka_node::transport::MEMBER_FRAME_BYTES_MAX;
 use gofka_wire::Part;
 
 use super::messages::{self, Id, Piece};
@@ -16,7 +15,7 @@ use super::messages::{self, Id, Piece};
 /// The leader's batch.
 pub(super) struct SplitBatch {
     next: Piece,
-    unsent: VecDeque<Part>,
+    records: Part,
     /// The partitions whose next batch is too large to pass this one, in their order.
     pub(super) waiting: Vec<Id>,
 }
@@ -28,7 +27,7 @@ pub(super) struct JoinedBatch(BytesMut);
 impl SplitBatch {
     pub(super) fn new(id: Id, append: Append, records: Part) -> Self {
         let next = Piece { id, append, size: records.len(), position: 0 };
-        Self { next, unsent: VecDeque::from([records]), waiting: Vec::new() }
+        Self { next, records, waiting: Vec::new() }
     }
 
     pub(super) fn id(&self) -> Id {
@@ -36,22 +35,14 @@ impl SplitBatch {
     }
 
     pub(super) fn is_sent(&self) -> bool {
-        self.unsent.is_empty()
+        self.next.position == self.next.size
     }
 
-    pub(super) fn next_piece(&mut self, bytes_max: usize) -> Option<(Piece, Part)> {
-        let bytes = match self.unsent.front()?.clone() {
-            Part::Bytes(bytes) => Part::Bytes(bytes.slice(..bytes_max.min(bytes.len()))),
-            Part::File(mut range) => {
-                range.len = range.len.min(bytes_max);
-                Part::File(range)
-            }
-        };
-
+    pub(super) fn next_piece(&mut self, bytes_max: usize) -> (Piece, Part) {
         let piece = self.next;
-        self.next.position += bytes.len();
-        advance(&mut self.unsent, bytes.len());
-        Some((piece, bytes))
+        self.next.position += bytes_max.min(piece.size - piece.position);
+
+        (piece, self.records.slice(piece.position..self.next.position))
     }
 }
 
@@ -83,7 +74,7 @@ mod tests {
         let append = Append { from: zero, next: Offset(1), high_watermark: zero, log_start: zero };
         let mut batch = SplitBatch::new(Id(1), append, Bytes::from(text).into());
 
-        let all = std::iter::from_fn(|| batch.next_piece(4));
+        let all = std::iter::from_fn(|| (!batch.is_sent()).then(|| batch.next_piece(4)));
         all.map(|(piece, bytes)| (piece, bytes.in_memory().clone())).collect()
     }
 

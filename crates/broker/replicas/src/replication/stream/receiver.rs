@@ -9,6 +9,7 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,10 +21,10 @@ use gofka_core::replica::Receiving;
 use gofka_node::clock::timer_now;
 use gofka_node::log;
 use gofka_node::transport::Duplex;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::handover::{Changes, Handover};
-use super::messages::{self, FromFollower, FromLeader, Id, Opening, Piece};
+use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::pieces::JoinedBatch;
 use super::window_size::WINDOW_BYTES_MIN;
 use crate::partition::Followed;
@@ -37,6 +38,9 @@ const HEARTBEAT_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// This many received bytes are reported at once, so that a sync does not look like a full link.
 const UNREPORTED_BYTES_MAX: u64 = WINDOW_BYTES_MIN / 2;
+
+/// A frame that has been arriving for this long shows a slow link.
+const SLOW_FRAME: Duration = Duration::from_millis(100);
 
 /// How long a leader may send nothing, by `replica.fetch.wait.max.ms`.
 pub(super) fn silence_max(wait_max: Duration) -> Duration {
@@ -114,6 +118,7 @@ impl<'a> Receiver<'a> {
         let silence_max = silence_max(self.options.settings.wait_max);
         let (mut heard_at, mut silence) = (timer_now(), pin!(sleep(silence_max)));
         let mut partial_bytes = 0;
+        let mut arriving_since = None;
         self.take_changes();
         while !self.subscriptions.is_empty() {
             // Frames that have arrived together share one acknowledgement.
@@ -122,7 +127,12 @@ impl<'a> Receiver<'a> {
             }
             let receive = poll_fn(|cx| {
                 let _ = connection.poll_flush(cx)?;
-                connection.poll_receive(cx)
+                match connection.poll_receive(cx) {
+                    Poll::Pending if connection.received_bytes() > partial_bytes => {
+                        Poll::Ready(Ok(None))
+                    }
+                    received => received.map_ok(Some),
+                }
             });
             tokio::select! {
                 biased;
@@ -133,15 +143,18 @@ impl<'a> Receiver<'a> {
                     }
                 }
                 frame = receive => {
-                    self.take_frame(&frame?).await?;
-                    (heard_at, partial_bytes) = (timer_now(), 0);
+                    if let Some(frame) = frame? {
+                        self.take_frame(&frame).await?;
+                        arriving_since = None;
+                        partial_bytes = 0;
+                    } else {
+                        self.note_partial_frame(leader, arriving_since.get_or_insert_with(timer_now));
+                        partial_bytes = connection.received_bytes();
+                    }
+                    heard_at = timer_now();
                     tokio::task::consume_budget().await;
                 }
                 () = &mut silence => {
-                    // A large frame on a slow link is no silence.
-                    if connection.received_bytes() > partial_bytes {
-                        (heard_at, partial_bytes) = (timer_now(), connection.received_bytes());
-                    }
                     if timer_now() >= heard_at + silence_max {
                         return Err(ErrorKind::TimedOut.into());
                     }
@@ -150,6 +163,16 @@ impl<'a> Receiver<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Heartbeats wait behind a slow frame, so both nodes learn that it is still arriving.
+    fn note_partial_frame(&mut self, leader: NodeId, noted_at: &mut Instant) {
+        let now = timer_now();
+        if now.duration_since(*noted_at) >= SLOW_FRAME {
+            *noted_at = now;
+            self.options.links.note_slow_transfer(leader);
+            self.is_due = true;
+        }
     }
 
     fn take_message(&mut self) -> Vec<u8> {
@@ -182,23 +205,27 @@ impl<'a> Receiver<'a> {
     fn unsubscribe(&mut self, id: Id) {
         let Some(ended) = self.subscriptions.remove(&id) else { return };
         ended.sync.inspect(AbortHandle::abort);
-        self.handover.give_back(ended.follower.key(), id);
+
+        // The last fetch of a copy can end after its partition has joined the ISR.
+        let here = ended.follower.partition.following();
+        if here.is_some_and(|here| ended.receiving.is_overtaken(&here)) {
+            self.handover.give_back_for_one_fetch(ended.follower.key(), id);
+        } else {
+            self.handover.give_back(ended.follower.key(), id);
+        }
+
         self.next.subscribed.retain(|(unsent, ..)| *unsent != id);
         self.next.unsubscribed.push(id);
         self.is_due = true;
     }
 
     async fn take_frame(&mut self, frame: &Bytes) -> io::Result<()> {
-        let (message, rest): (FromLeader, _) = messages::decode(frame)?;
+        let (message, piece, records) = messages::decode_from_leader(frame)?;
         self.is_due |= message.is_empty();
-        if !message.is_empty() || rest.is_empty() {
-            self.count_received(&rest);
-            return self.take_appends(message, rest).await;
-        }
+        self.count_received(&records);
 
-        let (piece, bytes): (Piece, _) = messages::decode(&rest)?;
-        self.count_received(&bytes);
-        let Some(batch) = self.joined.add(&piece, &bytes)? else { return Ok(()) };
+        let Some(piece) = piece else { return self.take_appends(message, records).await };
+        let Some(batch) = self.joined.add(&piece, &records)? else { return Ok(()) };
 
         let appends = vec![(piece.id, piece.append, batch.len())];
         self.take_appends(FromLeader { appends, ended: Vec::new() }, batch).await

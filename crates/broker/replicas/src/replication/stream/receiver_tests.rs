@@ -64,6 +64,8 @@ impl Links for StreamsTo {
         unreachable!()
     }
 
+    fn note_slow_transfer(&self, _: NodeId) {}
+
     fn refresh(&self) -> Reply<'_, Offset, ApiError> {
         unreachable!()
     }

@@ -34,12 +34,14 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// Heartbeats are at least this far apart, whatever `replica.fetch.wait.max.ms` is.
 const HEARTBEAT_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
-/// Serves a follower until the connection ends.
+/// Serves a follower until the connection ends. Calls `note_slow_transfer` at each message that
+/// arrives while records are late.
 pub async fn lead(
     connection: Duplex,
     opening: Opening,
     partitions: Partitions,
     clock: Clock,
+    note_slow_transfer: Box<dyn Fn() + Send + Sync>,
 ) -> io::Result<()> {
     let now = timer_now();
     let wait_max = opening.wait_max.max(HEARTBEAT_INTERVAL_MIN);
@@ -63,6 +65,9 @@ pub async fn lead(
                 let (message, _): (FromFollower, _) = messages::decode(&frame)?;
                 let now = clock.stopwatch();
                 sender.heard_at = now.on_timer();
+                if sender.size.as_ref().is_some_and(|size| size.is_late(sender.heard_at)) {
+                    note_slow_transfer();
+                }
                 sender.note_received(message.received_bytes);
                 sender.subscribed.take(clock.monotonic_at(now), message);
             }
@@ -239,9 +244,8 @@ impl Sender {
         let piece_bytes = self.piece_bytes();
         let leads =
             |entry: &&mut Entry| entry.partition.check_leader(entry.subscription.epoch).is_ok();
-        if let Some(entry) = self.subscribed.get(id).filter(leads)
-            && let Some((piece, bytes)) = split.next_piece(piece_bytes)
-        {
+        if let Some(entry) = self.subscribed.get(id).filter(leads) {
+            let (piece, bytes) = split.next_piece(piece_bytes);
             // Before the last piece, each message shows that the follower follows the partition.
             if split.is_sent() {
                 let Append { log_start, high_watermark, next, .. } = piece.append;
@@ -258,13 +262,7 @@ impl Sender {
             }
         }
 
-        for waiting in split.waiting.into_iter().rev() {
-            self.subscribed.ready.push_front(waiting);
-        }
-        if let Some(entry) = self.subscribed.get(id) {
-            entry.listed = Unsent::Nothing;
-        }
-        self.subscribed.list(id);
+        self.subscribed.resume(id, split.waiting);
         Ok(())
     }
 

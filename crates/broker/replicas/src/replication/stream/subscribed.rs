@@ -184,6 +184,18 @@ impl Subscribed {
         self.list(id);
     }
 
+    /// Ends the turn of a split batch. The partitions that were `waiting` for it go first.
+    pub(super) fn resume(&mut self, split: Id, waiting: Vec<Id>) {
+        for id in waiting.into_iter().rev() {
+            self.ready.push_front(id);
+        }
+
+        if let Some(entry) = self.get(split) {
+            entry.listed = Unsent::Nothing;
+        }
+        self.list(split);
+    }
+
     /// Puts a partition into the list for what it has to send.
     pub(super) fn list(&mut self, id: Id) {
         let Some(Entry { partition, subscription, listed, .. }) = self.all.get_mut(&id) else {

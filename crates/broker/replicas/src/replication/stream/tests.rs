@@ -13,7 +13,7 @@ use gofka_node::transport::Duplex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
-use super::messages::{self, FromFollower, FromLeader, Id, Opening, Piece};
+use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::pieces::JoinedBatch;
 use super::window_size::WINDOW_BYTES_MIN;
 use crate::partition::testing::{EPOCH, Fixture, NODE, NOW, batch};
@@ -68,7 +68,8 @@ impl Peer {
         let is_trusted = Arc::new(AtomicBool::new(true));
         let trust = is_trusted.clone();
         let served = Duplex::new(Arc::new(accepted), move || trust.load(Ordering::SeqCst));
-        let lead = super::lead(served, opening, leader.partitions.clone(), Clock::start());
+        let partitions = leader.partitions.clone();
+        let lead = super::lead(served, opening, partitions, Clock::start(), Box::new(|| ()));
         let connection = Duplex::new(Arc::new(socket), || true);
         let mut peer = Self {
             connection,
@@ -96,12 +97,10 @@ impl Peer {
 
     async fn receive(&mut self) -> FromLeader {
         let frame = tokio::time::timeout(HANG, poll_fn(|cx| self.connection.poll_receive(cx)));
-        let (mut message, mut records): (FromLeader, _) =
-            messages::decode(&frame.await.unwrap().unwrap()).unwrap();
+        let frame = frame.await.unwrap().unwrap();
+        let (mut message, piece, records) = messages::decode_from_leader(&frame).unwrap();
 
-        if message.is_empty() && !records.is_empty() {
-            let piece: Piece;
-            (piece, records) = messages::decode(&records).unwrap();
+        if let Some(piece) = piece {
             let batch = self.joined.add(&piece, &records).unwrap();
             message.appends.extend(batch.map(|batch| (piece.id, piece.append, batch.len())));
         }

@@ -1,4 +1,4 @@
-//! Sizes the window of a replication stream by the time that its frames take (ADR 46).
+//! Sizes the window of a replication stream or a paced fetch by the time of its frames (ADR 46).
 //!
 //! Bytes beyond what the link carries wait in its queue, where they delay heartbeats and the
 //! records of other partitions. So the window shrinks if its bytes take a `period` more than the
@@ -15,7 +15,7 @@ const PIECES_PER_WINDOW: u64 = 4;
 
 /// Times one frame in each round trip.
 #[derive(Debug)]
-pub(super) struct WindowSize {
+pub struct WindowSize {
     period: Duration,
     bytes: u64,
     bytes_max: u64,
@@ -33,22 +33,22 @@ struct TimedFrame {
 }
 
 impl WindowSize {
-    pub(super) fn new(period: Duration, bytes_max: u64) -> Self {
+    pub fn new(period: Duration, bytes_max: u64) -> Self {
         let bytes = WINDOW_BYTES_MIN.min(bytes_max);
         Self { period, bytes, bytes_max, round_trip_min: Duration::MAX, timed: None }
     }
 
-    pub(super) fn bytes(&self) -> u64 {
+    pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// The size of a piece. A batch of up to two pieces may exceed the window.
-    pub(super) fn piece_bytes(&self) -> u64 {
+    pub fn piece_bytes(&self) -> u64 {
         self.bytes.div_ceil(PIECES_PER_WINDOW)
     }
 
     /// Notes a frame, after which `in_flight` of `total` bytes are not confirmed.
-    pub(super) fn sent(&mut self, now: Instant, total: u64, in_flight: u64) {
+    pub fn sent(&mut self, now: Instant, total: u64, in_flight: u64) {
         // The time of a frame says little about the link unless much is in flight.
         let enough = self.piece_bytes();
         let is_better = |timed: &TimedFrame| {
@@ -60,8 +60,14 @@ impl WindowSize {
         }
     }
 
+    /// Whether a frame has been in the link's queue for longer than it should.
+    pub(super) fn is_late(&self, now: Instant) -> bool {
+        let limit = self.round_trip_min.saturating_add(self.period);
+        self.timed.as_ref().is_some_and(|frame| now.duration_since(frame.sent_at) > limit)
+    }
+
     /// Notes that the follower has confirmed `total` bytes.
-    pub(super) fn received(&mut self, now: Instant, total: u64) {
+    pub fn received(&mut self, now: Instant, total: u64) {
         let Some(frame) = self.timed.take_if(|frame| frame.total <= total) else { return };
         let took = now.duration_since(frame.sent_at);
         self.round_trip_min = self.round_trip_min.min(took);
@@ -134,6 +140,17 @@ mod tests {
     #[tokio::test]
     async fn a_long_round_trip_is_no_queue() {
         assert_eq!(Link::new().fill(1_000_000, 300), 10 * MB);
+    }
+
+    #[tokio::test]
+    async fn a_frame_is_late_after_the_round_trip_and_a_period() {
+        let mut link = Link::new();
+        link.carry(100, 300);
+        assert!(!link.size.is_late(link.now + Duration::from_secs(9)));
+
+        link.size.sent(link.now, link.total + 100, 100);
+        let after = |ms| link.size.is_late(link.now + Duration::from_millis(ms));
+        assert_eq!([after(400), after(401)], [false, true]);
     }
 
     #[tokio::test]

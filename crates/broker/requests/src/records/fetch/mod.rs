@@ -36,6 +36,7 @@ use gofka_core::fetch_session::{
     FetchKind, FetchPlan, FetchTarget, NO_SESSION, PartitionKey, SessionPartitionState,
 };
 use gofka_core::ids::NodeId;
+use gofka_core::tagged_fields::STRICT_MAX_BYTES;
 use gofka_core::trace::Stage;
 use gofka_node::clock::timer_now;
 use gofka_node::trace::Waits;
@@ -69,6 +70,7 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
     let mut limits = Limits::of(&request, most, context.broker.tiering.fetch_wait());
     if context.listener().kind == ListenerKind::Internal {
         limits.repair = plan::Repair::from_request(&request, context.now.wall);
+        limits.at_least_one_batch = !request.unknown_tagged_fields.contains_key(&STRICT_MAX_BYTES);
     }
     let follower = plan::follower(&request, context.api_version);
     let selector = ReplicaSelector::of(context, &request.rack_id).filter(|_| follower.is_none());

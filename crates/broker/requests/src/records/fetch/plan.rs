@@ -26,6 +26,8 @@ const ANSWER_BYTES_MAX: usize = 16 << 20;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
     pub(super) max_bytes: usize,
+    /// Whether the first batch may exceed the limits (KIP-74).
+    pub(super) at_least_one_batch: bool,
     pub(super) min_bytes: usize,
     pub(super) max_wait: Duration,
     /// Takes the place of `max_wait` while records are being downloaded.
@@ -70,6 +72,7 @@ impl Limits {
         let max_bytes = asked.min(fetch_max_bytes).min(ANSWER_BYTES_MAX);
         Self {
             max_bytes,
+            at_least_one_batch: true,
             min_bytes: usize::try_from(request.min_bytes).unwrap_or(0).min(max_bytes),
             max_wait: wait_of(request.max_wait_ms),
             remote_wait,

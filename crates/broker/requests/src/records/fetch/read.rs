@@ -152,9 +152,8 @@ pub(super) fn read_all(
                 let request = ReadRequest {
                     from: target.offset,
                     max_bytes: if is_held_back { 0 } else { wanted.min(bytes_left) },
-                    // The first batch is returned even if it exceeds the limits (KIP-74).
                     isolation: limits.isolation,
-                    at_least_one_batch: nothing_yet && !is_held_back,
+                    at_least_one_batch: limits.at_least_one_batch && nothing_yet && !is_held_back,
                 };
                 let read = if limits.repair.is_some_and(|repair| !admit_repair(partition, repair)) {
                     Err(ErrorCode::CorruptMessage)

@@ -115,6 +115,20 @@ fn a_follower_that_left_early_rejoins_when_it_keeps_up() {
 }
 
 #[test]
+fn a_fetch_of_a_fenced_follower_holds_up_no_later_commit() {
+    let mut case = Case::new(&[1, 2]);
+    let mut fenced = members(7, &[1, 2]);
+    fenced.replicas[2].may_join = false;
+    let _ = case.leader.members_changed(MonotonicMs(0), &fenced);
+    case.fetch(3, 10);
+
+    let _ = case.leader.members_changed(MonotonicMs(0), &members(7, &[1, 2]));
+    case.own(20);
+    assert_eq!(case.fetch(2, 20), Some(20));
+    assert!(case.join(3, 20).is_some());
+}
+
+#[test]
 fn a_joining_follower_is_waited_for_no_longer_than_a_member() {
     for (isr, patience) in [(&[1, 2][..], 4), (&[1], 31)] {
         let mut case = Case::new(isr);
