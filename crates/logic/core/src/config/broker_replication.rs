@@ -23,7 +23,8 @@ pub(super) const REPLICATION: &[ConfigKey] = &[
         "num.replica.fetchers",
         Kind::Int(1, i32::MAX),
         Some("1"),
-        "The number of fetchers that replicate from each other broker. Each has its own stream.",
+        "The number of fetchers that replicate from each other broker. Each has its own stream, \
+         and as many again copy the replicas that are not in sync.",
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
