@@ -1,7 +1,8 @@
 //! The leader epochs of recently deleted topics, from which a topic of the same name continues.
 //!
 //! librdkafka ignores a leader whose epoch is lower than one that it has seen, even if the topic
-//! has a new ID. Its producers would keep writing to the deleted topic's leader.
+//! has a new ID. Its producers would keep writing to the deleted topic's leader. With an equal
+//! epoch, consumers would take the new log for the old one, and skip its first records.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,7 +32,7 @@ impl DeletedTopics {
     /// The leader epoch of a new partition of `topic`.
     pub(crate) fn first_epoch(&self, topic: &str) -> LeaderEpoch {
         let deleted = self.0.iter().rfind(|(name, _)| name.as_str() == topic);
-        deleted.map_or(LeaderEpoch(0), |(_, epoch)| *epoch)
+        deleted.map_or(LeaderEpoch(0), |(_, epoch)| LeaderEpoch(epoch.0.saturating_add(1)))
     }
 }
 
@@ -69,7 +70,7 @@ mod tests {
             deleted.add(&topic("other", &[2]));
             deleted.add(&topic("unmoved", &[0]));
         }
-        assert_eq!(deleted.first_epoch("orders"), LeaderEpoch(7));
+        assert_eq!(deleted.first_epoch("orders"), LeaderEpoch(8));
         assert_eq!(deleted.first_epoch("new"), LeaderEpoch(0));
 
         deleted.add(&topic("other", &[2]));
