@@ -34,7 +34,7 @@ impl FoundFiles<'_> {
     /// The manifest, unless the segments show that it is older than they are. That happens if an
     /// old copy of it is restored, or if Kafka or an earlier release has used the directory.
     pub(super) fn read_manifest(
-        &self,
+        &mut self,
         before: &RecoveryInput,
     ) -> Result<Option<Manifest>, StorageError> {
         if !self.has(names::MANIFEST) {
@@ -43,6 +43,13 @@ impl FoundFiles<'_> {
         let Some(manifest) = Manifest::read(&self.place.dir, self.place.topic_id)? else {
             return Ok(None);
         };
+
+        if self.has_regained_its_end(&manifest) {
+            tracing::warn!(partition = %self.place.partition,
+                "the lost last segment was put back, so the log continues after all of its records");
+            self.segments.pop().map_or(Ok(()), |empty| empty.remove())?;
+            return Ok(None);
+        }
 
         // A clean shutdown lists all segments.
         let listed_end = if before.clean { Offset(i64::MAX) } else { before.recovery_point };
@@ -58,6 +65,19 @@ impl FoundFiles<'_> {
         }
 
         Ok(Some(manifest))
+    }
+
+    /// Whether a lost last segment is back with more records than the log knew of, and no new
+    /// record has taken their offsets.
+    fn has_regained_its_end(&self, manifest: &Manifest) -> bool {
+        let [.., restored, last] = &self.segments[..] else { return false };
+        if manifest.damage.uncertain_end != Some(last.base) || last.size() > 0 {
+            return false;
+        }
+
+        let first_crc = manifest.record_at(restored.base).and_then(|record| record.first_crc);
+        !first_crc.is_some_and(|crc| restored.begins_with_other_than(crc))
+            && matches!(restored.locate(last.base), Ok(Some(_)))
     }
 
     /// Whether the list has a segment after `base`, and none of the listed size begins at `base`.

@@ -138,7 +138,8 @@ impl DamagedReplica {
 
     /// What an operator has to know if offsets may have been assigned twice.
     pub fn describe_reuse(&self) -> Option<String> {
-        let offset = self.reused_from?;
+        // No consumer group reads an internal topic.
+        let offset = self.reused_from.filter(|_| !crate::topic_name::is_internal(&self.topic))?;
 
         Some(format!(
             "records from offset {offset} on may be lost too, and new records get their offsets, \

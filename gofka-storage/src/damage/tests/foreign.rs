@@ -274,6 +274,39 @@ fn only_an_end_that_is_lost_after_a_crash_may_cause_a_reuse_of_offsets() {
 }
 
 #[test]
+fn a_last_segment_that_is_put_back_has_all_its_records_unless_their_offsets_are_taken() {
+    for config in [config(), compacted()] {
+        for end in [Replica::stop, Replica::kill] {
+            for is_taken in [false, true] {
+                let home = killed_early_with(config.clone(), "values");
+                let path = segments(&home)[3].1.clone();
+                let backup = fs::read(&path).unwrap();
+                fs::remove_file(&path).unwrap();
+
+                let replica = Replica::open(home);
+                replica.log.skip_lost_end().unwrap();
+                if is_taken {
+                    append(&replica.log, &batch("new", 1));
+                }
+                let home = end(replica);
+                fs::write(&path, backup).unwrap();
+
+                let replica = Replica::open(home);
+                if is_taken {
+                    assert_eq!(replica.log.log_end_offset(), Offset(32));
+                    continue;
+                }
+                append(&replica.log, &batch("new", 1));
+                let replica = Replica::open(end(replica));
+                assert_eq!(replica.verify(), []);
+                assert_eq!(replica.committed().unwrap(), (0..36).collect::<Vec<_>>());
+                assert_eq!(saved_files(&replica.home), 0);
+            }
+        }
+    }
+}
+
+#[test]
 fn a_segment_that_the_log_has_removed_itself_is_not_lost() {
     let truncate = |replica: &Replica| replica.dirs.truncate(&replica.log, Offset(15), NOW);
     let restart =
