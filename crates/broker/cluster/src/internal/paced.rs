@@ -6,6 +6,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -17,9 +18,10 @@ use gofka_wire::Part;
 
 use super::frame;
 
-/// How long the pieces may wait in the link's queue.
-const QUEUE_TIME: Duration = Duration::from_millis(100);
-const WINDOW_BYTES_MAX: u64 = 16 << 20;
+/// How long the pieces may wait in the link's queue. That and the least window are below those of
+/// a stream, so a copy yields to the in-sync replicas.
+const QUEUE_TIME: Duration = Duration::from_millis(50);
+const WINDOW_BYTES: RangeInclusive<u64> = 16 << 10..=16 << 20;
 /// A caller that confirms nothing for this long is gone.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 const SIZE_BYTES: usize = 4;
@@ -37,7 +39,7 @@ pub struct PacedResponses {
 
 impl Default for PacedResponses {
     fn default() -> Self {
-        let window = WindowSize::new(QUEUE_TIME, WINDOW_BYTES_MAX);
+        let window = WindowSize::new(QUEUE_TIME, WINDOW_BYTES);
         Self { window, sent: 0, confirmed: 0, piece_ends: VecDeque::new() }
     }
 }

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use super::messages::{self, FromFollower, FromLeader, Id, Opening};
 use super::pieces::SplitBatch;
 use super::subscribed::{Entry, Subscribed};
-use super::window_size::WindowSize;
+use super::window_size::{WINDOW_BYTES_MIN, WindowSize};
 use crate::partition::{
     Isolation, KeptTimer, Partition, PartitionRead, Partitions, ReadRequest, part_of,
 };
@@ -87,7 +87,7 @@ fn window_size(opening: &Opening, partitions: &Partitions) -> Option<WindowSize>
 
     let accepts_pieces = follower.epoch == opening.broker_epoch.0 && follower.accepts_pieces();
     (accepts_pieces && !period.is_zero())
-        .then(|| WindowSize::new(period, opening.window_bytes.max(1)))
+        .then(|| WindowSize::new(period, WINDOW_BYTES_MIN..=opening.window_bytes.max(1)))
 }
 
 struct Sender {

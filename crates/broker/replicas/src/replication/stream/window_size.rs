@@ -5,11 +5,12 @@
 //! shortest round trip, and doubles if they take less than a quarter of that. It keeps its size
 //! while the stream is idle.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The size at the start, and the least one. With less, other traffic could starve the stream.
+/// The size at the start, and the least one of a stream. With less, other traffic could starve the stream.
 pub(super) const WINDOW_BYTES_MIN: u64 = 64 << 10;
 const PIECES_PER_WINDOW: u64 = 4;
 
@@ -18,7 +19,7 @@ const PIECES_PER_WINDOW: u64 = 4;
 pub struct WindowSize {
     period: Duration,
     bytes: u64,
-    bytes_max: u64,
+    limits: RangeInclusive<u64>,
     round_trip_min: Duration,
     timed: Option<TimedFrame>,
 }
@@ -33,9 +34,9 @@ struct TimedFrame {
 }
 
 impl WindowSize {
-    pub fn new(period: Duration, bytes_max: u64) -> Self {
-        let bytes = WINDOW_BYTES_MIN.min(bytes_max);
-        Self { period, bytes, bytes_max, round_trip_min: Duration::MAX, timed: None }
+    pub fn new(period: Duration, limits: RangeInclusive<u64>) -> Self {
+        let bytes = WINDOW_BYTES_MIN.min(*limits.end());
+        Self { period, bytes, limits, round_trip_min: Duration::MAX, timed: None }
     }
 
     pub fn bytes(&self) -> u64 {
@@ -80,9 +81,9 @@ impl WindowSize {
         if queued > self.period {
             let fitting = (self.round_trip_min + self.period).div_duration_f64(took);
             let bytes = (frame.in_flight as f64 * fitting) as u64;
-            self.bytes = bytes.max(WINDOW_BYTES_MIN).min(self.bytes);
+            self.bytes = bytes.max(*self.limits.start()).min(self.bytes);
         } else if frame.in_flight >= self.piece_bytes() && queued < self.period.mul_f64(share) / 4 {
-            self.bytes = self.bytes.saturating_mul(2).min(self.bytes_max);
+            self.bytes = self.bytes.saturating_mul(2).min(*self.limits.end());
         }
     }
 }
@@ -103,7 +104,7 @@ mod tests {
 
     impl Link {
         fn new() -> Self {
-            let size = WindowSize::new(Duration::from_millis(100), 10 * MB);
+            let size = WindowSize::new(Duration::from_millis(100), WINDOW_BYTES_MIN..=10 * MB);
             Self { size, now: timer_now(), total: 0 }
         }
 
