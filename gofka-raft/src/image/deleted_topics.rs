@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use gofka_core::ids::{LeaderEpoch, TopicName};
 
-use super::TopicImage;
+use super::partition_list::PartitionList;
 
 const TOPICS_MAX: usize = 1_000;
 
@@ -18,15 +18,15 @@ const TOPICS_MAX: usize = 1_000;
 pub struct DeletedTopics(Arc<VecDeque<(TopicName, LeaderEpoch)>>);
 
 impl DeletedTopics {
-    pub(super) fn add(&mut self, topic: &TopicImage) {
-        let epochs = topic.partitions.iter().map(|partition| partition.leader_epoch);
+    pub(super) fn add(&mut self, name: &TopicName, partitions: &PartitionList) {
+        let epochs = partitions.iter().map(|partition| partition.leader_epoch);
         let Some(epoch) = epochs.max().filter(|epoch| epoch.0 > 0) else { return };
 
         let deleted = Arc::make_mut(&mut self.0);
         if deleted.len() == TOPICS_MAX {
             deleted.pop_front();
         }
-        deleted.push_back((topic.name.clone(), epoch));
+        deleted.push_back((name.clone(), epoch));
     }
 
     /// The leader epoch of a new partition of `topic`.
@@ -44,36 +44,30 @@ impl PartialEq for DeletedTopics {
 
 #[cfg(test)]
 mod tests {
-    use gofka_core::ids::TopicId;
-
     use super::*;
-    use crate::image::PartitionImage;
+    use crate::image::partition::PartitionImage;
 
-    fn topic(name: &str, epochs: &[i32]) -> TopicImage {
+    fn delete(deleted: &mut DeletedTopics, name: &str, epochs: &[i32]) {
         let partitions = epochs.iter().map(|epoch| PartitionImage {
             leader_epoch: LeaderEpoch(*epoch),
             ..PartitionImage::default()
         });
-        TopicImage {
-            id: TopicId::NONE,
-            name: TopicName::new(name),
-            partitions: partitions.collect(),
-        }
+        deleted.add(&TopicName::new(name), &partitions.collect());
     }
 
     #[test]
     fn the_highest_epoch_of_a_name_stays_until_many_others_follow() {
         let mut deleted = DeletedTopics::default();
-        deleted.add(&topic("orders", &[1]));
-        deleted.add(&topic("orders", &[1, 7, 3]));
+        delete(&mut deleted, "orders", &[1]);
+        delete(&mut deleted, "orders", &[1, 7, 3]);
         for _ in 1..TOPICS_MAX {
-            deleted.add(&topic("other", &[2]));
-            deleted.add(&topic("unmoved", &[0]));
+            delete(&mut deleted, "other", &[2]);
+            delete(&mut deleted, "unmoved", &[0]);
         }
         assert_eq!(deleted.first_epoch("orders"), LeaderEpoch(8));
         assert_eq!(deleted.first_epoch("new"), LeaderEpoch(0));
 
-        deleted.add(&topic("other", &[2]));
+        delete(&mut deleted, "other", &[2]);
         assert_eq!(deleted.first_epoch("orders"), LeaderEpoch(0));
     }
 }

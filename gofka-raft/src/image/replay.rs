@@ -148,7 +148,7 @@ impl MetadataImage {
             .remove(&id)
             .ok_or_else(|| ReplayError(format!("topic id {id}")))?;
         if let Some(topic) = Arc::make_mut(&mut self.topics).remove(&name) {
-            self.deleted_topics.add(&topic);
+            self.deleted_topics.add(&name, &topic.partitions);
         }
         self.forget_copy(name.as_str());
         if self.stored_logs.contains_key(&id) {

@@ -46,7 +46,7 @@ impl FoundFiles<'_> {
 
         if self.has_regained_its_end(&manifest) {
             tracing::warn!(partition = %self.place.partition,
-                "the lost last segment was put back, so the log continues after all of its records");
+                "the lost last segment was put back, so the log continues after its records");
             self.segments.pop().map_or(Ok(()), |empty| empty.remove())?;
             return Ok(None);
         }

@@ -148,7 +148,8 @@ impl<'a> Receiver<'a> {
                         arriving_since = None;
                         partial_bytes = 0;
                     } else {
-                        self.note_partial_frame(leader, arriving_since.get_or_insert_with(timer_now));
+                        let since = arriving_since.get_or_insert_with(timer_now);
+                        self.note_partial_frame(leader, since);
                         partial_bytes = connection.received_bytes();
                     }
                     heard_at = timer_now();

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The size at the start, and the least one of a stream. With less, other traffic could starve the stream.
+/// The size at the start, and the least one of a stream. With less, other traffic could starve it.
 pub(super) const WINDOW_BYTES_MIN: u64 = 64 << 10;
 const PIECES_PER_WINDOW: u64 = 4;
 
