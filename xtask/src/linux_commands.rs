@@ -46,6 +46,8 @@ pub(crate) enum Command {
     Upgrade(upgrade::Options),
     /// Run simulated clusters by their seeds, and check what must hold
     Sim(sim::Options),
+    /// Run the shipped binary as a cluster on simulated time, with the faults of each seed
+    NodeSim(sim::Options),
     /// Do what README.md tells a new user, on a bare Debian, and time it (as root)
     Newcomer,
     /// Build a Debian package
@@ -73,6 +75,7 @@ pub(crate) fn run(command: Command) -> ExitCode {
         Command::Faults(options) => faults::run(&options),
         Command::Upgrade(options) => upgrade::run(&options),
         Command::Sim(options) => sim::run(&options),
+        Command::NodeSim(options) => sim::run_nodes(&options),
         Command::Newcomer => newcomer::run(),
         Command::Package => dist::debian::run(),
         Command::Fuzz(options) => fuzz::run(&options),

@@ -1,6 +1,7 @@
 //! `cargo xtask sim`: runs simulated clusters, thousands of them, until one does not hold.
 //!
 //! The worlds are those of `gofka-sim`; its tests run the first two hundred.
+//! `cargo xtask node-sim` does the same with `gofka-node-sim`.
 
 use clap::Args;
 
@@ -9,15 +10,25 @@ use crate::{builds, step};
 #[derive(Args)]
 #[command(disable_help_flag = true)]
 pub(crate) struct Options {
-    /// For `gofka-sim`: --help lists them
+    /// For the simulator: --help lists them
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     arguments: Vec<String>,
 }
 
 pub(crate) fn run(options: &Options) -> Result<(), String> {
+    build_and_run("gofka-sim", &[], options)
+}
+
+pub(crate) fn run_nodes(options: &Options) -> Result<(), String> {
+    build_and_run("gofka-node-sim", &["--bin", "gofka"], options)
+}
+
+fn build_and_run(name: &str, other_targets: &[&str], options: &Options) -> Result<(), String> {
     // With the whole workspace selected, the libraries are those of `cargo run`.
-    step::cargo("build", &["build", "--quiet", "--workspace", "--bin", "gofka-sim"], &[])?;
-    let program = builds::target().join("debug/gofka-sim").display().to_string();
+    let build = [&["build", "--quiet", "--workspace", "--bin", name], other_targets].concat();
+    step::cargo("build", &build, &[])?;
+
+    let program = builds::target().join("debug").join(name).display().to_string();
     let arguments: Vec<&str> = options.arguments.iter().map(String::as_str).collect();
     step::run("simulation", &program, &arguments, &[])
 }

@@ -35,6 +35,7 @@ const CI: &[&str] = &[
     "gofka_tls tests::cas_that_sign_each_other_",
     "hostile_bodies no_body_harms",
     "mutations ",
+    "nodes ",
     "objects model::",
     "rest_api compaction::compaction_changes_no_response_",
     "worlds consumers_read_from_the_store_",

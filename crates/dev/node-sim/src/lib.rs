@@ -1,0 +1,82 @@
+//! `gofka-node-sim`: runs three processes of the shipped binary and a client on simulated time and
+//! a simulated network, with the faults that a seed chooses (ADR 47).
+//!
+//! `gofka-sim-preload` makes each process deterministic. `world.rs` runs one of them at a time.
+//!
+//! **Invariant:** on one machine, a seed and a binary always give the same trace.
+
+mod client;
+mod faults;
+mod links;
+mod machine;
+mod network;
+mod process;
+mod trace;
+mod world;
+
+use std::ops::Range;
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, ensure};
+use clap::Parser;
+
+use process::Programs;
+
+#[derive(Parser)]
+#[command(about = "Runs the shipped binary as a cluster on simulated time, with random faults")]
+struct Arguments {
+    /// The seeds, as in 1..1000; the last number is left out
+    #[arg(long, default_value = "0..100", value_parser = parse_range)]
+    seeds: Range<u64>,
+    /// The gofka binary [default: the one beside this program]
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+    /// Run each seed twice, and fail if the two traces differ
+    #[arg(long)]
+    twice: bool,
+    /// Print every event and the logs of all processes
+    #[arg(long)]
+    trace: bool,
+    /// Be the client of a simulation
+    #[arg(long, hide = true)]
+    client: bool,
+}
+
+fn parse_range(text: &str) -> Result<Range<u64>> {
+    let (start, end) = text.split_once("..").context("expected two numbers, as in 1..1000")?;
+    Ok(start.parse()?..end.parse()?)
+}
+
+fn run_seed(seed: u64, programs: &Programs, arguments: &Arguments) -> Result<String> {
+    let first = world::run(seed, programs, arguments.trace)?;
+    if arguments.twice {
+        let second = world::run(seed, programs, arguments.trace)?;
+        ensure!(first == second, "two runs differ:\n{first}\n{second}");
+    }
+    Ok(first)
+}
+
+/// Runs the seeds that the command line names.
+pub fn run() -> Result<ExitCode> {
+    let arguments = Arguments::parse();
+    if arguments.client {
+        return client::run().map(|()| ExitCode::SUCCESS);
+    }
+
+    machine::isolate()?;
+    let programs = Programs::find(arguments.binary.as_deref())?;
+    let mut failed = 0;
+    for seed in arguments.seeds.clone() {
+        match run_seed(seed, &programs, &arguments) {
+            Ok(summary) => println!("seed {seed}: {summary}"),
+            Err(error) => {
+                println!("seed {seed} FAILED: {error:#}");
+                failed += 1;
+            }
+        }
+    }
+
+    println!("{} seeds, of which {failed} failed", arguments.seeds.count());
+    Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}

@@ -1,0 +1,43 @@
+//! Keeps the real machine from changing a run: its addresses, free space and inode numbers.
+
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+
+/// Where the nodes have their files. Other programs do not see what is mounted there.
+pub(crate) const DIRECTORY: &str = "/dev/shm";
+const IS_ISOLATED: &str = "SIMULATION_IS_ISOLATED";
+
+/// Starts this program again in a mount namespace, unless that has happened. Some hash maps take
+/// their seeds from addresses, so it also turns off their randomization.
+pub(crate) fn isolate() -> Result<()> {
+    if std::env::var_os(IS_ISOLATED).is_some() {
+        return Ok(());
+    }
+
+    let mut command = Command::new("unshare");
+    command.args(["--map-root-user", "--mount", "setarch", "--addr-no-randomize"]);
+    command.arg(std::env::current_exe()?).args(std::env::args_os().skip(1));
+    Err(command.env(IS_ISOLATED, "1").exec()).context("cannot run unshare: install util-linux")
+}
+
+/// An empty file system in memory at [`DIRECTORY`], until it is dropped.
+pub(crate) struct Disk(());
+
+impl Disk {
+    pub(crate) fn mount() -> Result<Self> {
+        let arguments = ["-t", "tmpfs", "-o", "size=16g", "simulation", DIRECTORY];
+        let status = Command::new("mount").args(arguments).status().context("cannot run mount")?;
+
+        ensure!(status.success(), "cannot mount a tmpfs at {DIRECTORY}");
+        Ok(Self(()))
+    }
+}
+
+impl Drop for Disk {
+    fn drop(&mut self) {
+        // After a failure, the file system ends with the namespace.
+        let _ = Command::new("umount").arg(DIRECTORY).status();
+    }
+}

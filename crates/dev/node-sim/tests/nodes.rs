@@ -1,0 +1,28 @@
+//! A few seeds of the shipped binary.
+
+#![cfg(target_os = "linux")]
+
+use std::process::Command;
+
+/// The line of each seed.
+fn run(arguments: &[&str]) -> Vec<String> {
+    let mut simulator = Command::new(env!("CARGO_BIN_EXE_gofka-node-sim"));
+    simulator.args(arguments);
+    if let Some(binary) = std::env::var_os("GOFKA_BIN") {
+        simulator.arg("--binary").arg(binary);
+    }
+
+    let output = simulator.output().expect("the simulator starts");
+    let lines = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{lines}{}", String::from_utf8_lossy(&output.stderr));
+    lines.lines().filter(|line| line.starts_with("seed ")).map(str::to_owned).collect()
+}
+
+#[test]
+fn seeds_lose_no_record_and_repeat_exactly() {
+    let lines = run(&["--seeds", "0..5", "--twice"]);
+    assert_eq!(lines.len(), 5);
+
+    let checksum = |line: &String| line.rsplit(' ').next().map(str::to_owned);
+    assert_ne!(checksum(&lines[0]), checksum(&lines[1]));
+}
