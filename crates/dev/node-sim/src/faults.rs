@@ -1,4 +1,4 @@
-//! The faults of one seed. A node has one at a time, and all nodes can have one at once.
+//! The load and the faults of one seed. A node has one at a time, and all nodes can have one at once.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -10,10 +10,20 @@ use crate::links::NODES;
 /// The cluster has formed before this time, and the client writes until its end.
 pub(crate) const FAULT_TIME_MS: Range<u64> = 3_000..25_000;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Load {
+    /// Idempotent producers with `acks=all`, under any fault.
+    Light,
+    /// More than a slow link carries, with `acks=1`. No node fails, so no record may be lost.
+    Heavy,
+}
+
 #[derive(Clone, Copy, Debug, Hash)]
 pub(crate) enum Fault {
     /// The process is killed, and starts again at the end. The page cache stays.
     Kill,
+    /// The same, and one of its files is damaged meanwhile. Only one node of a seed gets this.
+    Damage,
     Pause,
     /// No bytes pass between it and the other nodes.
     Isolation,
@@ -33,8 +43,13 @@ pub(crate) struct Change {
 }
 
 /// The latest change comes first.
-pub(crate) fn plan(random: &mut Rng) -> Vec<Change> {
-    let kinds: Vec<usize> = (0..5).filter(|_| random.bool()).collect();
+pub(crate) fn plan(load: Load, random: &mut Rng) -> Vec<Change> {
+    const SLOW_LINK: usize = 5;
+    let kinds: Vec<usize> = match load {
+        Load::Light => (0..=SLOW_LINK).filter(|_| random.bool()).collect(),
+        Load::Heavy => vec![SLOW_LINK],
+    };
+    let damaged = random.usize(..NODES);
 
     let mut changes = Vec::new();
     for node in 0..NODES {
@@ -48,7 +63,8 @@ pub(crate) fn plan(random: &mut Rng) -> Vec<Change> {
             }
 
             let fault = match kind {
-                0 => Fault::Kill,
+                4 if node == damaged => Fault::Damage,
+                0 | 4 => Fault::Kill,
                 1 => Fault::Pause,
                 2 => Fault::Isolation,
                 3 => Fault::OneWayCut((node + random.usize(1..NODES)) % NODES),

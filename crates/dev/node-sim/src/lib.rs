@@ -6,6 +6,7 @@
 //! **Invariant:** on one machine, a seed and a binary always give the same trace.
 
 mod client;
+mod damage;
 mod faults;
 mod links;
 mod machine;
@@ -21,6 +22,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 
+use faults::Load;
 use process::Programs;
 
 #[derive(Parser)]
@@ -40,7 +42,7 @@ struct Arguments {
     trace: bool,
     /// Be the client of a simulation
     #[arg(long, hide = true)]
-    client: bool,
+    client: Option<Load>,
 }
 
 fn parse_range(text: &str) -> Result<Range<u64>> {
@@ -60,8 +62,10 @@ fn run_seed(seed: u64, programs: &Programs, arguments: &Arguments) -> Result<Str
 /// Runs the seeds that the command line names.
 pub fn run() -> Result<ExitCode> {
     let arguments = Arguments::parse();
-    if arguments.client {
-        return client::run().map(|()| ExitCode::SUCCESS);
+    if let Some(load) = arguments.client {
+        // The world shows the last line.
+        let result = client::run(load).inspect_err(|error| println!("{error:#}"));
+        return Ok(if result.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
 
     machine::isolate()?;

@@ -1,12 +1,15 @@
 //! Runs one seed: always the process, the arrival or the fault that is due first.
 
 use std::fs::{self, File};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
+use clap::ValueEnum;
 use fastrand::Rng;
 
-use crate::faults::{self, Change, Fault};
+use crate::damage::damage_one_file;
+use crate::faults::{self, Change, Fault, Load};
 use crate::links::{CLIENT, HOSTS, Links, NODES, address_of, nodes_at};
 use crate::machine::{DIRECTORY, Disk};
 use crate::network::Network;
@@ -18,6 +21,7 @@ const TIME_MAX: Duration = Duration::from_secs(300);
 
 struct World<'a> {
     programs: &'a Programs,
+    load: Load,
     random: Rng,
     now: Duration,
     processes: [Option<Process>; HOSTS],
@@ -31,12 +35,14 @@ struct World<'a> {
 pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String> {
     let _disk = Disk::mount()?;
     let mut random = Rng::with_seed(seed);
+    let load = if random.u8(..4) == 0 { Load::Heavy } else { Load::Light };
     let mut world = World {
         programs,
+        load,
         now: Duration::ZERO,
         processes: Default::default(),
         is_paused: [false; HOSTS],
-        changes: faults::plan(&mut random),
+        changes: faults::plan(load, &mut random),
         network: Network::new(Links::new(random.fork()))?,
         random,
         trace: Trace::new(prints),
@@ -50,7 +56,11 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
 
     result?;
     let report = output(CLIENT);
-    Ok(format!("{fault_count} faults, {}, {}", report.trim_end(), world.trace.describe()))
+    Ok(format!(
+        "{load:?} load, {fault_count} faults, {}, {}",
+        report.trim_end(),
+        world.trace.describe()
+    ))
 }
 
 impl World<'_> {
@@ -127,13 +137,14 @@ impl World<'_> {
 
         let mut command = self.programs.command(program, log)?;
         if host == CLIENT {
-            command.arg("--client");
+            let load = self.load.to_possible_value().expect("each load has a name");
+            command.args(["--client", load.get_name()]);
         } else {
             command.args([
                 format!("--node.id={host}"),
                 format!("--addr={address}:9092"),
                 format!("--raft.addr={address}:19093"),
-                format!("--log.dir=data-{host}"),
+                format!("--log.dir={}", log_dir(host)),
                 format!("--join={}", nodes_at(19_093)),
             ]);
         }
@@ -153,11 +164,16 @@ impl World<'_> {
         let links = &mut self.network.links;
 
         match fault {
-            Fault::Kill if begins => {
+            Fault::Kill | Fault::Damage if begins => {
                 self.processes[node] = None;
                 self.collect(node)?;
             }
             Fault::Kill => self.start(node)?,
+            Fault::Damage => {
+                let harm = damage_one_file(Path::new(&log_dir(node)), &mut self.random)?;
+                self.trace.add(self.now, format_args!("{harm}"), &harm);
+                self.start(node)?;
+            }
             Fault::Pause => self.is_paused[node] = begins,
             Fault::Isolation => {
                 for other in (0..NODES).filter(|other| *other != node) {
@@ -170,6 +186,10 @@ impl World<'_> {
         }
         Ok(())
     }
+}
+
+fn log_dir(node: usize) -> String {
+    format!("{DIRECTORY}/data-{node}")
 }
 
 fn log_path(host: usize) -> String {
