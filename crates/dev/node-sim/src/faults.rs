@@ -1,4 +1,4 @@
-//! The load and the faults of one seed. A node has one at a time, and all nodes can have one at once.
+//! The load and the faults of one seed. A node has one fault at a time.
 
 use std::ops::Range;
 use std::time::Duration;
