@@ -6,7 +6,9 @@ use std::process::Command;
 
 /// The line of each seed.
 fn run(arguments: &[&str]) -> Vec<String> {
-    let mut simulator = Command::new(env!("CARGO_BIN_EXE_gofka-node-sim"));
+    // This test is in `deps`, below the binaries.
+    let test = std::env::current_exe().unwrap();
+    let mut simulator = Command::new(test.parent().unwrap().with_file_name("gofka-node-sim"));
     simulator.args(arguments);
     if let Some(binary) = std::env::var_os("GOFKA_BIN") {
         simulator.arg("--binary").arg(binary);
