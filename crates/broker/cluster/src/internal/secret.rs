@@ -134,16 +134,13 @@ impl ClusterSecret {
         let lost = |error: io::Error| PeerError::Unreachable(user_messages::plain(&error));
         let own = Uuid::new_v4().into_bytes();
         let answer = frame::call(stream, (purpose.key(), SEVERAL_PROOFS), 0, &own).await;
-        let answer = answer.map_err(|error| {
-            match error.kind() {
+        let answer = answer.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::InvalidData => {
-                PeerError::Unreachable(
-                    "the program at that address is stopping, or does not respond like a Gofka node"
-                        .to_owned(),
-                )
+                let why = "the program at that address is stopping, or does not respond like a \
+                           Gofka node";
+                PeerError::Unreachable(why.to_owned())
             }
             _ => lost(error),
-        }
         })?;
         if answer.starts_with(TLS_ONLY) {
             return Err(PeerError::Encrypted);

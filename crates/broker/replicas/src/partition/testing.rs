@@ -60,6 +60,12 @@ impl Fixture {
         other
     }
 
+    /// Lets in-sync followers use streams.
+    pub async fn enable_streams(&mut self) {
+        Arc::make_mut(&mut self.image.features).insert(gofka_raft::RECOVERY_FEATURE.into(), 1);
+        self.apply().await;
+    }
+
     /// Gives a registered broker the features of this release.
     pub async fn upgrade(&mut self, node: NodeId) {
         let broker = Arc::make_mut(&mut self.image.brokers).get_mut(&node).unwrap();

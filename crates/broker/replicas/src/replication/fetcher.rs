@@ -144,6 +144,12 @@ impl Fetcher {
         if self.syncs {
             state.synced().await;
         }
+
+        let size = self.response_size(state);
+        if matches!(size, ResponseSize::AtMost(_)) && !state.followers.is_empty() {
+            // Within a session, the leader would leave out a partition whose batch does not fit.
+            state.session.restart();
+        }
         let looked_at = self.look(state, now);
         let request = state.session.next(looked_at);
         let rests = state.resting.values().map(|(until, _)| *until).filter(|until| *until > now);
@@ -160,7 +166,6 @@ impl Fetcher {
         let wait_max = self.options.settings.wait_max * if state.is_idle { 2 } else { 1 };
         let wait = rest_over.map_or(wait_max, |until| until.duration_since(now).min(wait_max));
         let is_first = std::mem::take(&mut state.is_new);
-        let size = self.response_size(state);
         let is_immediate = is_first || matches!(size, ResponseSize::AtMost(_));
         let wait = if is_immediate { Duration::ZERO } else { wait };
         ends_soon.store(is_immediate, Ordering::Relaxed);
@@ -383,4 +388,38 @@ impl FetcherState {
 
 fn pause_after(failures: u32, longest: Duration) -> Duration {
     FAILURE_PAUSE.saturating_mul(1 << failures.min(10)).min(longest.max(FAILURE_PAUSE))
+}
+
+#[cfg(test)]
+mod tests {
+    use gofka_core::tagged_fields::STRICT_MAX_BYTES;
+    use kafka_protocol::messages::{FetchRequest, FetchResponse};
+    use kafka_protocol::protocol::Decodable;
+    use tokio::sync::mpsc;
+
+    use super::*;
+    use crate::replication::call_body;
+    use crate::replication::testing::{HANG, LEADER, PlayedLeader, follower_of};
+
+    #[tokio::test]
+    async fn each_fetch_before_a_stream_is_small_and_makes_the_leader_name_every_partition() {
+        let (sender, mut fetches) = mpsc::channel(1);
+        let no_news = call_body(&FetchResponse::default().with_session_id(5), wire::FETCH.1);
+        let leader = PlayedLeader::Responds(sender, no_news.into());
+        let (mut fixture, options, follower) = follower_of(leader, "page-cache", HANG).await;
+        fixture.enable_streams().await;
+
+        let all = Assigned::from([(follower.key().0, [follower].into())]);
+        let (_keeps_running, assigned) = watch::channel(all);
+        let handover = Arc::default();
+        tokio::spawn(Fetcher { options, leader: LEADER, syncs: false, assigned, handover }.run());
+
+        for _ in 0..2 {
+            let mut body = Bytes::from(fetches.recv().await.unwrap());
+            let request = FetchRequest::decode(&mut body, wire::FETCH.1).unwrap();
+
+            assert!(request.unknown_tagged_fields.contains_key(&STRICT_MAX_BYTES));
+            assert_eq!((request.session_epoch, request.topics.len()), (0, 1));
+        }
+    }
 }

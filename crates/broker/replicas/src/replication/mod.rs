@@ -24,6 +24,8 @@ mod repair_sources;
 mod session;
 mod stalls;
 pub mod stream;
+#[cfg(test)]
+mod testing;
 mod unverified;
 mod wire;
 

@@ -1,82 +1,19 @@
 //! The follower's end of a stream, with a leader that the tests play over loopback.
 
 use std::future::poll_fn;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use gofka_core::error::ApiError;
-use gofka_core::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
-use gofka_core::leader_lease::QuorumContact;
+use gofka_core::ids::Offset;
 use gofka_core::replica::Append;
-use gofka_node::clock::Clock;
 use gofka_node::transport::Duplex;
-use gofka_raft::{IsrChange, PartitionImage, PartitionState, PeerError};
-use prometheus_client::metrics::counter::Counter;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 
 use super::Handover;
 use super::messages::{self, FromFollower, FromLeader, Id};
 use crate::partition::Partition;
-use crate::partition::testing::{EPOCH, Fixture, NODE, batch};
-use crate::replication::Arrivals;
-use crate::replication::assigned::Follower;
-use crate::replication::links::{Links, Reply};
-use crate::replication::options::{ReplicationOptions, ReplicationSettings};
-
-const LEADER: NodeId = NodeId(2);
-const HANG: Duration = Duration::from_secs(60);
-
-/// Opens streams to this address. A receiver needs nothing else.
-#[derive(Debug)]
-struct StreamsTo(SocketAddr);
-
-impl Links for StreamsTo {
-    fn open_stream(&self, _: NodeId, _: Vec<u8>) -> Reply<'_, Duplex, PeerError> {
-        Box::pin(async {
-            Ok(Duplex::new(Arc::new(TcpStream::connect(self.0).await.unwrap()), || true))
-        })
-    }
-
-    fn call(
-        &self,
-        _: NodeId,
-        _: (i16, i16),
-        _: Vec<u8>,
-        _: Duration,
-    ) -> Reply<'_, Bytes, PeerError> {
-        unreachable!()
-    }
-
-    fn transfer<'a>(
-        &'a self,
-        _: NodeId,
-        _: (i16, i16),
-        _: Vec<u8>,
-        _: Duration,
-        _: &'a Arrivals,
-    ) -> Reply<'a, Bytes, PeerError> {
-        unreachable!()
-    }
-
-    fn quorum_contact(&self) -> QuorumContact {
-        unreachable!()
-    }
-
-    fn note_slow_transfer(&self, _: NodeId) {}
-
-    fn refresh(&self) -> Reply<'_, Offset, ApiError> {
-        unreachable!()
-    }
-
-    fn alter_isr(
-        &self,
-        _: Vec<IsrChange>,
-    ) -> Reply<'_, Vec<Result<PartitionState, ApiError>>, ApiError> {
-        unreachable!()
-    }
-}
+use crate::partition::testing::{EPOCH, Fixture, batch};
+use crate::replication::testing::{HANG, LEADER, PlayedLeader, follower_of};
 
 /// A follower of one partition, and the leader's end of its stream.
 struct Stream {
@@ -93,39 +30,13 @@ impl Stream {
     }
 
     async fn with_wait(durability: &'static str, wait_max: Duration) -> Self {
-        let mut follower = Fixture::start(durability).await;
-        let nodes = vec![LEADER, NODE];
-        follower.register(&nodes).await;
-        follower.create("t", 1, 1).await;
-        let epoch = LeaderEpoch(EPOCH.0 + 1);
-        let follow = |it: &mut PartitionImage| {
-            (it.replicas, it.isr) = (nodes.clone(), nodes.clone());
-            (it.leader, it.leader_epoch) = (Some(LEADER), epoch);
-        };
-        follower.change(0, follow).await;
-
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let options = ReplicationOptions {
-            node: NODE,
-            epoch: BrokerEpoch(100),
-            settings: ReplicationSettings {
-                wait_max,
-                min_bytes: 1,
-                response_max_bytes: 1 << 20,
-                partition_max_bytes: 1 << 20,
-                backoff_max: HANG,
-            },
-            partitions: follower.partitions.clone(),
-            links: Arc::new(StreamsTo(listener.local_addr().unwrap())),
-            handovers: Arc::new(gofka_raft::Handovers::new(NODE, Arc::new(Default::default))),
-            streamed_bytes: Counter::default(),
-            clock: Clock::start(),
-        };
-        let (partition, handover) = (follower.partition(0), Arc::new(Handover::default()));
-        let offered =
-            Follower { partition: partition.clone(), epoch, is_in_sync: true, limit: None };
+        let leader = PlayedLeader::StreamsTo(listener.local_addr().unwrap());
+        let (follower, options, offered) = follower_of(leader, durability, wait_max).await;
+        let partition = offered.partition.clone();
+        let handover = Arc::new(Handover::default());
         handover.offer([offered].into_iter());
-        tokio::spawn(super::follow(Arc::new(options), LEADER, handover));
+        tokio::spawn(super::follow(options, LEADER, handover));
 
         let connection = Duplex::new(Arc::new(listener.accept().await.unwrap().0), || true);
         let mut stream = Self { follower, partition, connection, id: Id(0), end: Offset::ZERO };
