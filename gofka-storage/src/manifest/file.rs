@@ -1,5 +1,6 @@
 //! The contents of `.gofka_manifest`.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -104,6 +105,36 @@ impl Manifest {
                 segments[index].expect_spans(spans.clone());
             }
         }
+    }
+
+    /// The offsets in which no other segment begins. If the log has lost its end, the segment
+    /// before that loss stands in for the lost ones, which an operator may put back.
+    pub(crate) fn merged_offsets(&self, record: &SegmentRecord) -> Range<Offset> {
+        let is_stand_in = Some(record.size) == Expected::LONGER.size && record.digest.is_none();
+
+        match self.damage.within(record.base..record.end).last() {
+            Some(lost) if is_stand_in && lost.start > record.base && lost.end == record.end => {
+                record.base..lost.start
+            }
+            _ => record.base..record.end,
+        }
+    }
+
+    /// Forgets the segments from `base` on, and their damage.
+    pub(crate) fn forget_from(&mut self, base: Offset) {
+        self.outline.sealed_end = self.outline.sealed_end.min(base);
+        self.outline.first_dirty = self.outline.first_dirty.min(base);
+        self.synced = self.synced.min(base);
+        self.epochs.truncate_from_end(base);
+
+        self.sealed.retain(|record| record.base < base);
+        if let Some(last) = self.sealed.last_mut() {
+            last.end = last.end.min(base);
+        }
+        self.spans.retain(|(segment, _)| *segment < base);
+        self.active = None;
+        self.active_indexes = None;
+        self.damage.limit_to(self.outline.start..base);
     }
 
     /// The record of the segment at `base`.

@@ -33,23 +33,12 @@ pub(super) struct FoundFiles<'a> {
 impl FoundFiles<'_> {
     /// The manifest, unless the segments show that it is older than they are. That happens if an
     /// old copy of it is restored, or if Kafka or an earlier release has used the directory.
-    pub(super) fn read_manifest(
-        &mut self,
+    pub(super) fn unless_outdated(
+        &self,
+        manifest: Option<Manifest>,
         before: &RecoveryInput,
-    ) -> Result<Option<Manifest>, StorageError> {
-        if !self.has(names::MANIFEST) {
-            return Ok(None);
-        }
-        let Some(manifest) = Manifest::read(&self.place.dir, self.place.topic_id)? else {
-            return Ok(None);
-        };
-
-        if self.has_regained_its_end(&manifest) {
-            tracing::warn!(partition = %self.place.partition,
-                "the lost last segment was put back, so the log continues after its records");
-            self.segments.pop().map_or(Ok(()), |empty| empty.remove())?;
-            return Ok(None);
-        }
+    ) -> Option<Manifest> {
+        let manifest = manifest?;
 
         // A clean shutdown lists all segments.
         let listed_end = if before.clean { Offset(i64::MAX) } else { before.recovery_point };
@@ -61,23 +50,10 @@ impl FoundFiles<'_> {
         {
             tracing::warn!(dir = %self.place.dir.display(),
                 "the manifest is older than the log's segments; rebuilding it from them");
-            return Ok(None);
+            return None;
         }
 
-        Ok(Some(manifest))
-    }
-
-    /// Whether a lost last segment is back with more records than the log knew of, and no new
-    /// record has taken their offsets.
-    fn has_regained_its_end(&self, manifest: &Manifest) -> bool {
-        let [.., restored, last] = &self.segments[..] else { return false };
-        if manifest.damage.uncertain_end != Some(last.base) || last.size() > 0 {
-            return false;
-        }
-
-        let first_crc = manifest.record_at(restored.base).and_then(|record| record.first_crc);
-        !first_crc.is_some_and(|crc| restored.begins_with_other_than(crc))
-            && matches!(restored.locate(last.base), Ok(Some(_)))
+        Some(manifest)
     }
 
     /// Whether the list has a segment after `base`, and none of the listed size begins at `base`.
@@ -134,7 +110,8 @@ impl FoundFiles<'_> {
     ) -> Result<(), StorageError> {
         let known: Vec<(Range<Offset>, Option<u64>)> = match manifest {
             Some(manifest) if manifest.outline.has_gaps => {
-                manifest.sealed.iter().map(|one| (one.base..one.end, Some(one.size))).collect()
+                let offsets = |record| manifest.merged_offsets(record);
+                manifest.sealed.iter().map(|record| (offsets(record), Some(record.size))).collect()
             }
             None if self.is_compacted_as_listed(before) => {
                 let pairs = before.listed.windows(2);

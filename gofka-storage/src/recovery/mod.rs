@@ -16,6 +16,7 @@ mod files;
 mod input;
 mod losses;
 mod recent_batches;
+mod restored_end;
 mod scan;
 mod stored_epochs;
 
@@ -82,8 +83,18 @@ pub(crate) fn load_files(
     }
     let mut segments = find_segments(&disk, &place.dir, &names)?;
 
+    let has_manifest = names.iter().any(|name| name == names::MANIFEST);
+    let mut manifest =
+        if has_manifest { Manifest::read(&place.dir, place.topic_id)? } else { None };
+    if let Some(manifest) = &mut manifest
+        && restored_end::take_back(place, &segments, manifest, &mut before)?
+    {
+        names = disk::list(&place.dir)?;
+        segments = find_segments(&disk, &place.dir, &names)?;
+    }
+
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
-    let manifest = found.read_manifest(&before)?;
+    let manifest = found.unless_outdated(manifest, &before);
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
@@ -147,10 +158,9 @@ pub(crate) fn load_files(
 
     let mut damage = recovery.take_damage(start, &before, manifest.as_ref());
     damage.unverified_end = damage.unverified_end.or(unverified_end);
-    let has_file = names.iter().any(|name| name == names::MANIFEST);
     let state = match &manifest {
         Some(manifest) if manifest.damage == damage => manifest.state(),
-        _ => ManifestState { stored: None, is_needed: has_file || damage != Damage::default() },
+        _ => ManifestState { stored: None, is_needed: has_manifest || damage != Damage::default() },
     };
 
     Ok(LoadedLog {

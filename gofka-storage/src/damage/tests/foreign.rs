@@ -1,6 +1,7 @@
 //! A segment is replaced by the file with the same name from another partition.
 
 use super::*;
+use crate::CompactionRun;
 
 /// Has `count` records with the value `text`, in segments of 10.
 pub(super) fn with_records(config: TopicConfig, text: &str, count: usize) -> Replica {
@@ -298,11 +299,81 @@ fn a_last_segment_that_is_put_back_has_all_its_records_unless_their_offsets_are_
                 }
                 append(&replica.log, &batch("new", 1));
                 let replica = Replica::open(end(replica));
+                replica.repair_from(&[]).unwrap();
                 assert_eq!(replica.verify(), []);
                 assert_eq!(replica.committed().unwrap(), (0..36).collect::<Vec<_>>());
                 assert_eq!(saved_files(&replica.home), 0);
             }
         }
+    }
+}
+
+#[test]
+fn a_last_segment_that_is_put_back_behind_compacted_ones_is_no_old_copy() {
+    for later_records in [0, 2] {
+        let replica = Replica::open(Home::in_memory(compacted()));
+        replica.dirs.note_registration(1).unwrap();
+        for count in [10, 10, 5] {
+            replica.log.roll().unwrap();
+            append(&replica.log, &batch("value", count));
+        }
+        replica.log.sync().unwrap();
+        let run =
+            CompactionRun { now: NOW, up_to: ALL.end, map_bytes: 1 << 20, pace: &|_, _| true };
+        assert!(replica.dirs.compact(&replica.log, &run).unwrap().is_some());
+        for _ in 0..later_records {
+            append(&replica.log, &batch("later", 1));
+        }
+        let expected = replica.committed().unwrap();
+        let Replica { home, dirs, log } = replica;
+        drop((dirs, log));
+
+        let path = segments(&home).pop().unwrap().1;
+        let backup = fs::read(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        let replica = Replica::open(home);
+        replica.log.skip_lost_end().unwrap();
+        assert_eq!(replica.damaged().len(), 1);
+        let home = replica.stop();
+        fs::write(&path, backup).unwrap();
+
+        let replica = Replica::open(home);
+        assert_eq!(replica.verify(), []);
+        replica.repair_from(&[]).unwrap();
+        assert_eq!(replica.committed().unwrap(), expected);
+    }
+}
+
+#[test]
+fn markers_that_were_written_meanwhile_follow_a_last_segment_that_is_put_back() {
+    for end in [Replica::stop, Replica::kill] {
+        let replica = Replica::open(Home::in_memory(config()));
+        replica.dirs.note_registration(1).unwrap();
+        let first = append(&replica.log, &in_transaction(7, 0)).first_offset;
+        let base = replica.log.log_end_offset();
+        replica.log.roll().unwrap();
+        for batch in [marker(7, true), in_transaction(8, 0), in_transaction(9, 0)] {
+            append(&replica.log, &batch);
+        }
+        let old_end = replica.log.log_end_offset();
+        let Replica { home, dirs, log } = replica;
+        drop((dirs, log));
+
+        let path = segments(&home)[1].1.clone();
+        let backup = fs::read(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        let replica = Replica::open(home);
+        replica.log.skip_lost_end().unwrap();
+        append(&replica.log, &marker(8, false));
+        append(&replica.log, &marker(9, false));
+        let home = end(replica);
+        fs::write(&path, backup).unwrap();
+
+        let replica = Replica::open(end(Replica::open(home)));
+        replica.repair_from(&[]).unwrap();
+        assert_eq!(replica.verify(), []);
+        assert_eq!(replica.log.log_end_offset(), old_end.plus(2));
+        assert_eq!(replica.committed().unwrap(), (first.0..base.0).collect::<Vec<_>>());
     }
 }
 

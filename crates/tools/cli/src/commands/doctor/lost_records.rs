@@ -39,11 +39,12 @@ pub(super) fn check(id: i32, facts: &NodeFacts, findings: &mut Findings) {
 fn advice(replica: &DamagedReplica) -> String {
     let DamagedReplica { topic, partition, repair_error, .. } = replica;
     let Some(error) = repair_error else { return "the node is trying to repair it".to_owned() };
+    let limit = if replica.reused_from.is_some() { ", before a producer writes again" } else { "" };
 
     format!(
         "the repair has failed: {error}. Start any offline replica, or stop this node and copy the \
-         segments with these offsets back from a backup. A copy from before a compaction counts \
-         only after accept-loss, which keeps its records. Only then, or if nothing has the \
+         segments with these offsets back from a backup{limit}. A copy from before a compaction \
+         counts only after accept-loss, which keeps its records. Only then, or if nothing has the \
          records, run: gofka partition accept-loss --topic={topic} -p {partition}"
     )
 }

@@ -1,0 +1,118 @@
+//! Takes back a lost last segment that has more records than the log knew of.
+//!
+//! The log has continued at the last offset that it knew. If only transaction markers have got
+//! offsets since, they move behind the restored records, which they follow in time too.
+
+use std::sync::Arc;
+
+use gofka_core::ids::Offset;
+use gofka_core::record::BatchHeader;
+
+use super::RecoveryInput;
+use crate::disk;
+use crate::error::StorageError;
+use crate::log::LogLocation;
+use crate::manifest::Manifest;
+use crate::names;
+use crate::scan::Headers;
+use crate::segment::Segment;
+
+/// A larger segment has more than markers.
+const MARKER_BYTES_MAX: u64 = 16 << 20;
+
+/// Returns whether it has changed the files. Each step can be repeated after a crash.
+pub(super) fn take_back(
+    place: &LogLocation,
+    segments: &[Arc<Segment>],
+    manifest: &mut Manifest,
+    before: &mut RecoveryInput,
+) -> Result<bool, StorageError> {
+    let Some(known_end) = manifest.damage.uncertain_end else { return Ok(false) };
+    let Some([restored, next]) = segments.windows(2).find(|pair| pair[1].base == known_end) else {
+        return Ok(false);
+    };
+
+    let first_crc = manifest.record_at(restored.base).and_then(|record| record.first_crc);
+    let (end, is_whole) = end_of(restored);
+    if end <= known_end || first_crc.is_some_and(|crc| restored.begins_with_other_than(crc)) {
+        return Ok(false);
+    }
+
+    let is_last = segments.last().is_some_and(|last| last.base == known_end);
+    let markers = if is_last { markers_at(next, end)? } else { None };
+    let Some(markers) = markers.filter(|markers| is_whole || markers.is_empty()) else {
+        tracing::warn!(partition = %place.partition, offset = %known_end,
+            "the lost last segment was put back, but new records have taken its offsets from this \
+             one on; batches with those offsets are not served, and go to a .truncated file");
+        return Ok(false);
+    };
+
+    tracing::warn!(partition = %place.partition, %end,
+        "the lost last segment was put back, so the log continues after its records");
+    move_markers(place, next, &markers, end)?;
+
+    manifest.forget_from(restored.base);
+    place.health.disk().replace(&place.dir.join(names::MANIFEST), &manifest.encode(), true)?;
+    before.clean = false;
+    before.recovery_point = before.recovery_point.min(restored.base);
+    before.listed = &before.listed[..before.listed.partition_point(|one| one.base < restored.base)];
+    before.new_segments = &[];
+    Ok(true)
+}
+
+/// The offset after its last batch, and whether the file ends with that batch.
+fn end_of(segment: &Segment) -> (Offset, bool) {
+    let mut end = segment.base;
+    let mut bytes = 0;
+
+    if let Ok(mut headers) = Headers::new(&segment.log, 0, segment.size(), segment.base) {
+        while let Ok(Some(batch)) = headers.next_header() {
+            end = batch.header.next_offset();
+            bytes = batch.position + batch.header.size() as u64;
+        }
+    }
+    (end, bytes == segment.size())
+}
+
+/// The batches of `segment` with the offsets from `first` on; `None` unless all are markers.
+fn markers_at(segment: &Segment, first: Offset) -> Result<Option<Vec<u8>>, StorageError> {
+    if segment.size() > MARKER_BYTES_MAX {
+        return Ok(None);
+    }
+    let mut bytes = disk::read_file(segment.log.path())?.unwrap_or_default();
+
+    let mut rest = &mut bytes[..];
+    let mut offset = first;
+    while !rest.is_empty() {
+        let size = match BatchHeader::parse(rest) {
+            Ok(header) if header.attributes.is_control() && header.size() <= rest.len() => {
+                header.size()
+            }
+            _ => return Ok(None),
+        };
+
+        // No checksum covers the base offset.
+        rest[..8].copy_from_slice(&offset.0.to_be_bytes());
+        rest = &mut rest[size..];
+        offset = offset.plus(1);
+    }
+    Ok(Some(bytes))
+}
+
+/// Replaces `segment` by one at `base` with these `markers`, if there are any.
+fn move_markers(
+    place: &LogLocation,
+    segment: &Segment,
+    markers: &[u8],
+    base: Offset,
+) -> Result<(), StorageError> {
+    let disk = place.health.disk();
+    disk.remove(&place.dir.join(names::file(segment.base, names::SNAPSHOT)))?;
+
+    if !markers.is_empty() {
+        disk.replace(segment.log.path(), markers, true)?;
+        disk.rename(segment.log.path(), &place.dir.join(names::file(base, names::LOG)))?;
+    }
+    segment.remove()?;
+    disk.sync_dir(&place.dir)
+}
