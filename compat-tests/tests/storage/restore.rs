@@ -179,7 +179,12 @@ fn wait_for_backup(node: &Broker, store: &Settings, topics: &str) {
     let (added_from, mut last) = (RESTORED_EPOCHS * (1 + i32::from(is_restored)), None);
     let is_complete = eventually(HANG, || {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        last.insert(restore(store, dir.path(), &flags)).status.success()
+        let done = last.insert(restore(store, dir.path(), &flags));
+        let is_unfinished =
+            |topic| done.complaint.contains(&format!("topic {topic} was still being restored"));
+
+        done.status.success()
+            && !topics.split(' ').any(is_unfinished)
             && ends.iter().all(|line| {
                 let (partition, end) = line.rsplit_once(' ').expect("three fields");
                 let log = dir.path().join(partition.replace(' ', "-"));

@@ -57,6 +57,7 @@ fn a_cluster_moves_from_a_directory_to_a_bucket_with_its_history() {
     run(node, "storage verify --content", "");
     run(node, "topic restore gone", "");
     assert_eq!(run(node, "consume gone --to end", ""), "before\n");
+    wait_for_backup(node, &to, "orders gone");
     assert_eq!(run(&restored(&to, ""), "consume orders --to end", ""), long_lines(0..15));
 }
 
