@@ -95,7 +95,7 @@ def test_a_consumer_that_is_never_read_nor_closed_leaves(
             assert admin.describe_group(group).members == []
 
 
-@pytest.mark.parametrize("setting", INCREMENTAL)
+@pytest.mark.parametrize("setting", [*INCREMENTAL, "partition.assignment.strategy=range"])
 def test_no_assignment_is_queued_when_the_client_closes(
     bootstrap: str, topic: str, setting: str, capfd: pytest.CaptureFixture[str]
 ) -> None:

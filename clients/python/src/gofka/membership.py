@@ -89,7 +89,7 @@ class Membership(Member[Message]):
             raise invalid(cause) from None
         strategy = str(config.get("partition.assignment.strategy"))
         protocol = str(config.get("group.protocol")).lower()
-        self._polls_before_close = protocol == "consumer" or "cooperative" in strategy
+        is_incremental = protocol == "consumer" or "cooperative" in strategy
         # A broker answers one request after the other, and a fetch may wait so long for records.
         self._fetch_limit = float(config.get("fetch.wait.max.ms", 500)) / 1000
         self._connection = connection
@@ -111,7 +111,7 @@ class Membership(Member[Message]):
         self._has_lost = False  # Whether a partition was revoked with such records.
         self._ask_at = 0.0
         self._early_trouble: Optional[GofkaError] = None
-        if self._polls_before_close or self.commits_itself:
+        if is_incremental or self.commits_itself:
             self._leave_when_forgotten()
         try:
             self._find_topics(topics)
@@ -191,18 +191,16 @@ class Membership(Member[Message]):
             log.warning("the consumer has not left its group cleanly: %s", reason(cause).str())
 
     def _close_client(self, processed: Sequence[TopicPartition]) -> None:
-        """Takes an incremental assignment that is still queued, and then closes the client.
+        """Runs a rebalance callback that is still queued, and then closes the client.
 
-        Otherwise librdkafka (2.16) runs two rebalance callbacks while it closes. The first one
-        ends the group, and the second one can wait for ever for that group's response.
+        Otherwise librdkafka (2.16) runs two such callbacks while it closes. The first one ends the
+        group, and the second one can wait for ever for that group's response, with the GIL held.
         """
         try:
             if processed:
                 self._client.store_offsets(offsets=list(processed))
-            if self._polls_before_close:
-                self._polls_before_close = False
-                with suppress(KafkaException):  # A fatal error does not matter any more.
-                    self._client.poll(0)
+            with suppress(KafkaException):  # A fatal error does not matter any more.
+                self._client.poll(0)
         finally:
             self._client.close()
 
