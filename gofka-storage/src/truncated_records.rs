@@ -63,8 +63,8 @@ pub(crate) fn keep(
     disk.sync_dir(dir)?;
     disk.kept_truncations.fetch_add(1, Ordering::Relaxed);
     tracing::error!(file = %path.display(), %offset,
-        "this replica is truncating records that may have been acknowledged. They were saved to a \
-         file: read it with `gofka log dump FILE --records`, and then delete it");
+        "this replica's log cannot keep records that may have been acknowledged. They were saved \
+         to a file: read it with `gofka log dump FILE --records`, and then delete it");
     Ok(())
 }
 

@@ -13,7 +13,6 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::names;
 use gofka_core::ids::Uuid;
-use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
@@ -130,35 +129,44 @@ fn closed_by(dir: &Dir) -> Result<Option<i64>, StorageError> {
 /// logs, or the page cache was kept since. A process that was killed before it had opened its logs
 /// has written nothing.
 fn complete_epoch(dir: &Dir) -> Result<Option<i64>, StorageError> {
-    let registered = registered(dir.health.path())?;
+    let registration = Registration::read(dir.health.path())?;
+
     Ok(match closed_by(dir)? {
-        Some(closed) => Some(registered.map_or(closed, |(epoch, _)| epoch.max(closed))),
-        None => registered.filter(|(_, is_kept)| *is_kept).map(|(epoch, _)| epoch),
+        Some(closed) => registration.epoch.max(Some(closed)),
+        None if registration.keeps_page_cache => registration.epoch,
+        None => None,
     })
 }
 
-/// The broker epoch of the last process that was registered, and whether the page cache that it
-/// wrote to was kept.
-pub(super) fn registered(path: &Path) -> Result<Option<(i64, bool)>, StorageError> {
-    let Some(text) = disk::read_file(&path.join(names::REGISTRATION))? else { return Ok(None) };
-    let text = String::from_utf8_lossy(&text);
-    let Some((epoch, page_cache)) = text.trim_end().split_once('\n') else { return Ok(None) };
-    let is_kept = disk::page_cache_id(path).as_deref() == Some(page_cache);
-    Ok(epoch.parse().ok().map(|epoch| (epoch, is_kept)))
+/// What the last process that was registered has noted in a directory.
+#[derive(Default)]
+pub(super) struct Registration {
+    epoch: Option<i64>,
+    /// The page cache that it wrote to was kept.
+    pub(super) keeps_page_cache: bool,
+    /// It wrote to another directory.
+    pub(super) is_copy: bool,
+    /// It had recovered the logs. Releases up to 0.5.0 never say so.
+    pub(super) was_loaded: bool,
 }
 
-/// Whether the last process had recovered the logs in `path`. Releases up to 0.5.0 never say so.
-pub(super) fn was_loaded(path: &Path) -> bool {
-    std::fs::read(path.join(names::REGISTRATION)).is_ok_and(|text| text.ends_with(b"\n\n"))
-}
+impl Registration {
+    pub(super) fn read(root: &Path) -> Result<Self, StorageError> {
+        let bytes = disk::read_file(&root.join(names::REGISTRATION))?.unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        let Some((epoch, page_cache)) = text.trim_end().split_once('\n') else {
+            return Ok(Self::default());
+        };
 
-/// Whether the last process wrote to another directory than the one at `path`.
-pub(super) fn is_copy(path: &Path) -> bool {
-    let text = std::fs::read_to_string(path.join(names::REGISTRATION)).unwrap_or_default();
-    // See `disk::page_cache_id`.
-    let written = text.lines().nth(1).and_then(|id| id.split(' ').nth(2)?.parse::<u64>().ok());
-
-    written.zip(path.metadata().ok()).is_some_and(|(inode, found)| inode != found.ino())
+        let epoch = epoch.parse().ok();
+        Ok(Self {
+            epoch,
+            keeps_page_cache: epoch.is_some()
+                && disk::page_cache_id(root).as_deref() == Some(page_cache),
+            is_copy: disk::is_of_another_directory(page_cache, root),
+            was_loaded: text.ends_with("\n\n"),
+        })
+    }
 }
 
 /// The text of `.kafka_cleanshutdown`, as Kafka writes it.

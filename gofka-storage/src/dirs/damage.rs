@@ -105,7 +105,8 @@ impl LogDirs {
     }
 
     /// Notes that `log` replaces a sole replica of which the start has found neither a directory
-    /// nor a recovery point. Unless a disk is new, a crash may just have interrupted its creation.
+    /// nor a recovery point. A crash has just interrupted its creation, unless a disk is new or
+    /// the entries for new segments are lost.
     pub fn note_missing(&self, log: &Log, now: TimestampMs) {
         let end = self.end_of_missing(log.topic_id, &log.partition);
         if end > log.log_end_offset() {
@@ -125,6 +126,13 @@ impl LogDirs {
                 "the directory of a partition's only replica is missing, so its log starts empty \
                  and may assign offsets again. If a disk is not mounted, mount it and restart. \
                  Otherwise, restore the topic, or reset the offsets of its consumer groups");
+        } else if self.dirs.iter().any(Dir::has_lost_new_segments) {
+            self.has_lost_synced_records.store(true, Ordering::Relaxed);
+            tracing::error!(partition = %log.partition,
+                "the directory of a partition's only replica is missing, so its log starts empty. \
+                 The node cannot tell whether it had records, because .gofka_new_segments is \
+                 missing or corrupt too. If it had records, stop the node and put the directory \
+                 back, or reset the offsets of the partition's consumer groups");
         }
     }
 

@@ -167,6 +167,11 @@ impl Dir {
     pub(super) fn knows_new_segments(&self) -> bool {
         (self.keeps_page_cache || self.is_copy) && self.was_loaded
     }
+
+    /// Whether the last process may have written logs that nothing here mentions.
+    pub(super) fn has_lost_new_segments(&self) -> bool {
+        !self.is_new && !self.was_closed && self.health.new_segments().was_lost()
+    }
 }
 
 /// Whether the last process has closed the logs in `root`.
@@ -193,7 +198,7 @@ pub(super) fn read_notes(dir: &Dir) -> Result<Notes, StorageError> {
     let marker = root.join(names::CLEAN_SHUTDOWN);
     let has_marker = disk::read_file(&marker)?.is_some();
     let mut notes = Notes {
-        clean: was_closed(root)?,
+        clean: dir.was_closed,
         recovery_points: offsets(names::RECOVERY_POINTS)?,
         starts: offsets(names::LOG_STARTS)?,
         high_watermarks: offsets(names::HIGH_WATERMARKS)?,

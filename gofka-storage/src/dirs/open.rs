@@ -1,6 +1,6 @@
 //! Opens the directories, and checks their owner before it changes anything in them.
 
-use super::broker_epoch::{self, UNREGISTERED};
+use super::broker_epoch::{Registration, UNREGISTERED};
 use super::lock::DirLock;
 use super::meta::{self, MetaProperties};
 use super::preflight::preflight;
@@ -73,6 +73,7 @@ impl LogDirs {
             };
             health.open_file_system();
             let id = meta.directory_id;
+            let registration = Registration::read(path).unwrap_or_default();
             opened.push(Dir {
                 journal: Journal::new(&health),
                 found_journal: Mutex::new(journal),
@@ -82,10 +83,10 @@ impl LogDirs {
                 health,
                 id,
                 is_new,
-                keeps_page_cache: matches!(broker_epoch::registered(path), Ok(Some((_, true)))),
-                is_copy: broker_epoch::is_copy(path),
+                keeps_page_cache: registration.keeps_page_cache,
+                is_copy: registration.is_copy,
                 was_closed: notes::was_closed(path).unwrap_or(false),
-                was_loaded: broker_epoch::was_loaded(path),
+                was_loaded: registration.was_loaded,
                 _lock: lock,
                 written: Mutex::default(),
                 segment_list: Mutex::default(),

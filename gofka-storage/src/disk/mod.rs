@@ -15,8 +15,8 @@ pub(crate) use file_system::FileSystem;
 pub(crate) use handles::FileSlot;
 pub use pending_io::{IoGuard, PendingIo};
 pub(crate) use platform::{
-    blocks_read, fill_from_page_cache, is_in_page_cache, page_cache_id, read_ahead,
-    stream_into_page_cache,
+    blocks_read, fill_from_page_cache, is_in_page_cache, is_of_another_directory, page_cache_id,
+    read_ahead, stream_into_page_cache,
 };
 pub use power_loss::PowerLoss;
 pub(crate) use watch::Watch;

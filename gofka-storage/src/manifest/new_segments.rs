@@ -4,6 +4,8 @@
 //! is never synced, so after a power loss an entry can describe a segment that was truncated. A
 //! negative base offset `!offset` cancels the log's earlier entries from `offset` on.
 //!
+//! The file stays when it is empty, so a missing file shows that its entries are unknown.
+//!
 //! ```text
 //! 0 topic ID | 16 partition i32 | 20 base offset i64 | 28 CRC of the batch u32 | 32 CRC-32C u32
 //! ```
@@ -48,17 +50,22 @@ pub(crate) struct NewSegments {
     entries: NewLogs,
     /// The logs that the last checkpoint did not include. They are new, or deleted.
     missed: Vec<LogId>,
+    /// The last process has left no file, or a corrupt one.
+    was_lost: bool,
 }
 
 impl NewSegments {
     pub(crate) fn new(disk: &Arc<Disk>, root: &Path) -> Self {
         let file = FileSlot::new(disk, root.join(names::NEW_SEGMENTS));
-        Self { file, size: 0, entries: NewLogs::new(), missed: Vec::new() }
+        Self { file, size: 0, entries: NewLogs::new(), missed: Vec::new(), was_lost: false }
     }
 
     /// Reads the entries of the last process, and keeps them if they `are_right`.
     pub(crate) fn load(&mut self, are_right: bool) -> Result<NewLogs, StorageError> {
-        let Some(bytes) = disk::read_file(self.file.path())? else { return Ok(NewLogs::new()) };
+        let Some(bytes) = disk::read_file(self.file.path())? else {
+            self.was_lost = true;
+            return self.create_file().map(|()| NewLogs::new());
+        };
 
         let mut found = NewLogs::new();
         let mut size = 0;
@@ -73,16 +80,22 @@ impl NewSegments {
         }
         // A corrupt entry may have replaced an earlier one.
         if bytes.len() - size >= ENTRY_BYTES {
+            self.was_lost = true;
             found.clear();
         }
 
         if are_right && !found.is_empty() {
             self.size = size as u64;
             self.entries.clone_from(&found);
-        } else {
-            self.file.disk().remove(self.file.path())?;
+        } else if !bytes.is_empty() {
+            self.clear_file()?;
         }
         Ok(found)
+    }
+
+    /// Whether [`Self::load`] could not read the entries.
+    pub(crate) const fn was_lost(&self) -> bool {
+        self.was_lost
     }
 
     /// Notes the batch that `log` has written to an empty segment.
@@ -157,7 +170,7 @@ impl NewSegments {
             return Ok(());
         }
 
-        self.remove_file()?;
+        self.clear_file()?;
         if bytes.is_empty() {
             return Ok(());
         }
@@ -167,6 +180,25 @@ impl NewSegments {
             self.remove_file()?;
         }
         written
+    }
+
+    fn create_file(&self) -> Result<(), StorageError> {
+        let root = self.file.path().parent().unwrap_or(Path::new("."));
+
+        match self.file.file_or_create().and_then(|_| self.file.disk().sync_dir(root)) {
+            Err(error) if error.is_transient() => Ok(()),
+            other => other,
+        }
+    }
+
+    fn clear_file(&mut self) -> Result<(), StorageError> {
+        let file = self.file.file_or_create();
+        self.size = 0;
+
+        match file.and_then(|file| self.file.disk().set_len(&file, self.file.path(), 0)) {
+            Err(error) if error.is_transient() => self.remove_file(),
+            other => other,
+        }
     }
 
     fn remove_file(&mut self) -> Result<(), StorageError> {

@@ -178,9 +178,9 @@ fn the_newest_entry_for_a_new_segment_counts_until_a_checkpoint() {
     assert_eq!(replica.verify(), []);
 
     let path = replica.home.root.path().join(names::NEW_SEGMENTS);
-    assert!(path.exists());
+    assert_ne!(fs::read(&path).unwrap(), []);
     let _home = replica.kill();
-    assert!(!path.exists());
+    assert_eq!(fs::read(&path).unwrap(), []);
 }
 
 #[test]
@@ -218,6 +218,23 @@ fn a_missing_directory_that_began_just_before_a_kill_counts_as_lost() {
     let replica = Replica::open(home);
     replica.dirs.note_missing(&replica.log, NOW);
     assert_eq!(replica.log.lost_end(), Some(Offset(31)));
+}
+
+#[test]
+fn a_missing_directory_is_reported_unless_the_entries_show_that_it_had_no_records() {
+    for (entries, is_reported) in [(None, true), (Some(&[1; 36][..]), true), (Some(&[]), false)] {
+        let home = killed_early("values");
+        let path = home.root.path().join(names::NEW_SEGMENTS);
+        fs::remove_dir_all(home.log_dir()).unwrap();
+        match entries {
+            Some(bytes) => fs::write(path, bytes).unwrap(),
+            None => fs::remove_file(path).unwrap(),
+        }
+
+        let replica = Replica::open(home);
+        replica.dirs.note_missing(&replica.log, NOW);
+        assert_eq!(replica.dirs.has_lost_synced_records(), is_reported, "{entries:?}");
+    }
 }
 
 /// Gives the log directory another inode, as a copy has.
@@ -405,7 +422,7 @@ fn an_entry_that_a_power_loss_may_have_left_behind_removes_nothing() {
 
     let replica = Replica::open(home);
     assert_eq!(replica.log.log_end_offset(), Offset(35));
-    assert!(!replica.home.root.path().join(names::NEW_SEGMENTS).exists());
+    assert_eq!(fs::read(replica.home.root.path().join(names::NEW_SEGMENTS)).unwrap(), []);
 }
 
 #[test]

@@ -16,4 +16,4 @@ mod writers;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
-pub(crate) use {lease::is_only_descriptor, linux::*, page_cache::page_cache_id, writers::*};
+pub(crate) use {lease::is_only_descriptor, linux::*, page_cache::*, writers::*};

@@ -26,6 +26,13 @@ pub(crate) fn page_cache_id(path: &Path) -> Option<String> {
     Some(format!("{} {in_use} {} {}", boot.trim(), found.stx_ino, path.display()))
 }
 
+/// Whether the [`page_cache_id`] `id` is that of another directory than the one at `path`.
+pub(crate) fn is_of_another_directory(id: &str, path: &Path) -> bool {
+    let inode = id.split(' ').nth(2).and_then(|inode| inode.parse::<u64>().ok());
+
+    inode.zip(path.metadata().ok()).is_some_and(|(inode, found)| inode != found.ino())
+}
+
 /// A number that the file system keeps from its first mount until the last mount is gone.
 fn use_of(found: &Statx) -> Option<u64> {
     let device = format!("/sys/dev/block/{}:{}", found.stx_dev_major, found.stx_dev_minor);

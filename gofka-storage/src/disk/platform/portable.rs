@@ -63,6 +63,11 @@ pub(crate) fn page_cache_id(_path: &Path) -> Option<String> {
     None
 }
 
+/// No directory has a [`page_cache_id`].
+pub(crate) fn is_of_another_directory(_id: &str, _path: &Path) -> bool {
+    false
+}
+
 /// All reads go through the page cache.
 pub(crate) fn open_direct(_file: &File) -> Option<File> {
     None
