@@ -165,6 +165,11 @@ impl Proposer {
     /// Decides `request` here, proposes the decision, and waits until it is committed and applied.
     pub(crate) async fn propose(&self, request: &Request) -> Decided<Response> {
         let node = &self.node;
+        if let Request::Heartbeat(request) = request {
+            // Otherwise the broker could be fenced again before it has responded to raft.
+            node.peers.contacts.heard(request.heartbeat.id, node.now());
+        }
+
         let is_too_much = request.grows() && node.log.disk_space().is_short();
         loop {
             let term = node.leading_term().await.ok_or(NotDecided::NotLeader)?;

@@ -1,10 +1,13 @@
-//! The brokers that a client's metadata lists right after one of them has ended.
+//! The brokers that a client's metadata lists right after one of them has ended or returned.
 
 use std::time::Duration;
 
+use gofka_core::leader_lease::Contact;
+
 use crate::decisions::testing::registration;
 use crate::tests::net::{Net, Node};
-use crate::{BrokerRegistration, MemberRole, RaftState};
+use crate::tests::quorum::eventually;
+use crate::{BrokerEpoch, BrokerHeartbeat, BrokerRegistration, MemberRole, RaftState};
 
 /// Three members that are brokers, too; the first one leads nothing.
 async fn brokers(net: &Net) -> Vec<Node> {
@@ -42,4 +45,27 @@ async fn clients_wait_only_once_if_no_failover_is_possible() {
         }
     };
     tokio::time::timeout(Duration::from_secs(60), later).await.expect("each of them waits");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broker_that_is_unfenced_gets_a_new_lease_before_it_responds_to_raft() {
+    let net = Net::default();
+    let nodes = brokers(&net).await;
+    let (id, active) = (nodes[0].controller.node(), &nodes[2].controller);
+    net.cut.lock().insert(nodes[0].address.clone());
+    eventually(|| !active.image().is_live(id)).await;
+
+    let image = active.image();
+    let heartbeat = BrokerHeartbeat {
+        id,
+        epoch: BrokerEpoch(image.brokers[&id].epoch),
+        applied_offset: image.offset,
+        wants_fence: false,
+        wants_shutdown: false,
+    };
+    let sent_at = active.inner.node.now();
+    assert!(!active.heartbeat(heartbeat).await.unwrap().is_fenced);
+
+    let contact = active.inner.node.peers.contacts.of(id);
+    assert!(matches!(contact, Some(Contact::Heard(at)) if at >= sent_at), "{contact:?}");
 }
