@@ -13,10 +13,11 @@ use gofka_raft::{ConfigResource, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::ReplicationOptions;
 use super::assigned::{Assigned, Follower, difference};
 use super::fetcher::Fetcher;
+use super::options::ANSWER_LIMIT;
 use super::stream::{self, Handover};
+use super::{ReplicationOptions, wire};
 use crate::partition::TopicEntry;
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting,
@@ -77,12 +78,24 @@ fn start(
     if is_in_sync {
         let stream = stream::follow(options.clone(), leader, handover.clone());
         tasks.spawn(ended.clone().run_until_cancelled_owned(stream));
+    } else {
+        let spare = open_spare_connection(options.clone(), leader);
+        tasks.spawn(ended.clone().run_until_cancelled_owned(spare));
     }
 
     tasks.spawn(async move {
         Fetcher { options, leader, syncs, assigned, handover }.run().await;
         ended.cancel();
     });
+}
+
+/// Leaves an idle connection for the first partition that joins the ISR. Its commits would
+/// otherwise wait for a handshake, on a link that the other copies fill.
+async fn open_spare_connection(options: Arc<ReplicationOptions>, leader: NodeId) {
+    let request = wire::encode_no_offsets();
+
+    // The fetcher reports a leader that does not respond.
+    drop(options.links.call(leader, wire::LIST_OFFSETS, request, ANSWER_LIMIT).await);
 }
 
 /// The followed partitions of each topic, as they were last assigned.

@@ -6,7 +6,7 @@
 //!
 //! Either all or none of a fetcher's partitions are in sync, so no commit waits for a copy. An
 //! in-sync partition moves to the stream after a response without an error, and returns if it
-//! leaves the stream. That response is small, because only the stream can split a large batch.
+//! leaves the stream. That response is small, so that no partition waits behind a large batch.
 
 use std::collections::{HashMap, HashSet};
 use std::pin::pin;
@@ -137,6 +137,11 @@ impl Fetcher {
     async fn fetch(&self, state: &mut FetcherState, ends_soon: &AtomicBool, arrivals: &Arrivals) {
         if let Some(steps) = state.steps.as_mut().filter(|steps| steps.is_step_full()) {
             steps.end_step().await;
+        }
+
+        if state.followers.is_empty() && !state.session.is_empty() {
+            // This fetch only empties the session, so the stream gets the open connection first.
+            tokio::time::sleep(FAILURE_PAUSE).await;
         }
 
         let now = timer_now();

@@ -147,7 +147,13 @@ pub(super) fn encode_offset(partition: &TopicPartition, timestamp: i64) -> Vec<u
     call_body(&request, LIST_OFFSETS_VERSION)
 }
 
-/// The offset of an answer to it; `None` where it tells none.
+/// The body of a ListOffsets without partitions.
+pub(super) fn encode_no_offsets() -> Vec<u8> {
+    let request = ListOffsetsRequest { replica_id: (-1).into(), ..Default::default() };
+    call_body(&request, LIST_OFFSETS_VERSION)
+}
+
+/// The offset in a response to [`encode_offset`]; `None` where it tells none.
 pub(super) fn decode_offset(mut body: Bytes) -> Option<Offset> {
     let response = ListOffsetsResponse::decode(&mut body, LIST_OFFSETS_VERSION).ok()?;
     let partition = response.topics.first()?.partitions.first()?;
