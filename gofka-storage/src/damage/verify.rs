@@ -180,8 +180,18 @@ impl Log {
         segment.check_present()?;
         self.change_damage(|damage| {
             if !segment.log.is_retired() {
+                let known = damage.first_in(offsets.clone());
                 damage.remove(&offsets);
                 findings.missing.iter().for_each(|range| damage.add(range.clone()));
+
+                // Batches that were put back may begin transactions that no index knows of.
+                if let Some(known) = known
+                    && damage.stale_from.is_some()
+                    && !damage.contains(known.start)
+                {
+                    let last = findings.missing.last().filter(|last| last.end == offsets.end);
+                    damage.mark_undecided(known.start..last.map_or(offsets.end, |last| last.start));
+                }
 
                 // An accepted loss keeps its batches, which the stored indexes do not describe.
                 if is_other_version && self.has_gaps() {

@@ -105,10 +105,13 @@ impl LogDirs {
     }
 
     /// Notes that `log` replaces a sole replica of which the start has found neither a directory
-    /// nor a recovery point. A crash has just interrupted its creation, unless a disk is new or
-    /// the entries for new segments are lost.
+    /// nor a recovery point. A crash has just interrupted its creation, unless a disk is new. If
+    /// the entries for new segments are lost too, its first offset counts as damaged.
     pub fn note_missing(&self, log: &Log, now: TimestampMs) {
-        let end = self.end_of_missing(log.topic_id, &log.partition);
+        let mut end = self.end_of_missing(log.topic_id, &log.partition);
+        if self.dirs.iter().any(Dir::has_lost_new_segments) {
+            end = end.max(Offset(1));
+        }
         if end > log.log_end_offset() {
             log.change_damage(|damage| damage.note_lost_end(end, false));
             return self.report_if_shorter(log);
@@ -126,13 +129,6 @@ impl LogDirs {
                 "the directory of a partition's only replica is missing, so its log starts empty \
                  and may assign offsets again. If a disk is not mounted, mount it and restart. \
                  Otherwise, restore the topic, or reset the offsets of its consumer groups");
-        } else if self.dirs.iter().any(Dir::has_lost_new_segments) {
-            self.has_lost_synced_records.store(true, Ordering::Relaxed);
-            tracing::error!(partition = %log.partition,
-                "the directory of a partition's only replica is missing, so its log starts empty. \
-                 The node cannot tell whether it had records, because .gofka_new_segments is \
-                 missing or corrupt too. If it had records, stop the node and put the directory \
-                 back, or reset the offsets of the partition's consumer groups");
         }
     }
 

@@ -170,7 +170,7 @@ impl Dir {
 
     /// Whether the last process may have written logs that nothing here mentions.
     pub(super) fn has_lost_new_segments(&self) -> bool {
-        !self.is_new && !self.was_closed && self.health.new_segments().was_lost()
+        self.knows_new_segments() && !self.was_closed && self.health.new_segments().was_lost()
     }
 }
 

@@ -192,8 +192,8 @@ impl FoundFiles<'_> {
                 continue;
             }
 
-            let problem = "has other records than this partition wrote, probably because it was \
-                           copied from another partition, so the segment counts as missing";
+            let problem = "has other records than this partition has there, so the segment counts \
+                           as missing. It may be another partition's, or older than an accepted loss";
             set_aside(self.place, &segment, problem)?;
             self.segments.remove(index);
             if is_last {
@@ -203,6 +203,25 @@ impl FoundFiles<'_> {
             }
         }
         Ok(lost_last)
+    }
+
+    /// Whether the last segment has other records where a later one had begun and was synced. An
+    /// older copy of the whole directory can be longer than the log that it replaces.
+    pub(super) fn has_replaced_end(&self, before: &RecoveryInput) -> bool {
+        let mut listed = before.listed.iter().rev();
+        let newest = listed.find_map(|listed| Some((listed.base, listed.first_crc?)));
+        let Some(((base, crc), last)) = newest.zip(self.segments.last()) else { return false };
+
+        let is_replaced = before.expects_manifest
+            && base > last.base
+            && matches!(last.locate(base), Ok(Some(batch)) if batch.header.crc != crc);
+        if is_replaced {
+            tracing::error!(partition = %self.place.partition, offset = %base,
+                "the segment that began at this offset is missing, and other records have its \
+                 offsets. If you have replaced the partition's directory, stop the node, bring \
+                 the newer one back, and copy only the .log files into it");
+        }
+        is_replaced
     }
 
     pub(super) fn expect_first_batches(&self, known: &FirstBatches<'_>) {

@@ -115,6 +115,7 @@ pub(crate) fn load_files(
     }
     let written_end = end_of_new(first_batches.new).max(lost_last.map(|base| base.plus(1)));
     durable_end = durable_end.max(journal.end_offset()).max(written_end.unwrap_or_default());
+    let has_replaced_end = found.has_replaced_end(&before);
     found.expect_first_batches(&first_batches);
     found.warn_if_new_segment_differs(&before);
     found.note_absent_indexes();
@@ -147,6 +148,10 @@ pub(crate) fn load_files(
         end: before.start,
     };
     recovery.run(&before, manifest.as_ref())?;
+    if has_replaced_end {
+        // One damaged offset stands for the lost records, which may have included markers.
+        recovery.durable_end = recovery.durable_end.max(recovery.end.plus(1));
+    }
     // The next start needs the mark too, until the recovery point has passed the gap.
     if recovery.end <= before.recovery_point && recovery.has_unfinished_gap() {
         recovery.disk.remove(&place.dir.join(names::UNFINISHED_GAP))?;

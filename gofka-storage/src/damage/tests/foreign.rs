@@ -233,7 +233,7 @@ fn a_missing_directory_is_reported_unless_the_entries_show_that_it_had_no_record
 
         let replica = Replica::open(home);
         replica.dirs.note_missing(&replica.log, NOW);
-        assert_eq!(replica.dirs.has_lost_synced_records(), is_reported, "{entries:?}");
+        assert_eq!(replica.log.lost_end().is_some(), is_reported, "{entries:?}");
     }
 }
 

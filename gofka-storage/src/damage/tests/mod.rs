@@ -6,6 +6,7 @@ mod every_file;
 mod foreign;
 mod gaps;
 mod lost_manifest;
+mod put_back;
 mod while_open;
 
 use std::collections::HashSet;

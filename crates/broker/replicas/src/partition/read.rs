@@ -148,7 +148,7 @@ impl Partition {
         let high_watermark = self.high_watermark();
         let last_stable_offset = self.log.last_stable_offset().min(high_watermark);
         let log_end_offset = self.log.log_end_offset();
-        let up_to = match request.isolation {
+        let mut up_to = match request.isolation {
             Isolation::Everything => log_end_offset,
             Isolation::ReadUncommitted => high_watermark,
             Isolation::ReadCommitted => last_stable_offset,
@@ -173,6 +173,11 @@ impl Partition {
         }
         if self.awaits_verified_segments(request.from) {
             return Err(ErrorCode::CorruptMessage);
+        }
+
+        if request.isolation == Isolation::ReadCommitted && self.log.is_damaged() {
+            let undecided = self.log.undecided_offsets().filter(|range| range.start > request.from);
+            up_to = undecided.map_or(up_to, |range| range.start.min(up_to));
         }
 
         let read = self
