@@ -11,7 +11,7 @@ use gofka_raft::{Controller, ELECTED_AT_ONCE, ElectionKind, PartitionImage};
 use gofka_replicas::partition::{Draining, Partition, Partitions};
 
 /// Followers need about `produce.backlog.max.ms`. Clients with `acks=1` wait for this long at most.
-pub(super) const DRAIN_LIMIT: Duration = Duration::from_secs(3);
+const DRAIN_LIMIT: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(controller: Controller, partitions: Partitions) {
     loop {

@@ -19,12 +19,14 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::balancer::Balancer;
-use super::leader_return::{self, DRAIN_LIMIT, applied_here, led_where};
+use super::leader_return::{self, applied_here, led_where};
 use super::log_comparison::LogCollector;
 use super::slow_link::SlowLink;
 
 /// For others to take over what this broker leads.
 const LEAVE_LIMIT: Duration = Duration::from_secs(10);
+/// Below the 30 s after which Kubernetes kills a process by default.
+const DRAIN_LIMIT: Duration = Duration::from_secs(20);
 /// For a controller to answer. They elect another leading one in less.
 const ANSWER_LIMIT: Duration = Duration::from_secs(if cfg!(test) { 30 } else { 3 });
 /// For the partitions here to follow the metadata.
@@ -102,7 +104,12 @@ impl Lifecycle {
         }
 
         let with_successor = led_where(&self.partitions, |partition| partition.isr.len() > 1);
-        let _drains = Draining::all(with_successor, DRAIN_LIMIT).await;
+        let drains = Draining::all(with_successor, DRAIN_LIMIT).await;
+        for drain in drains.iter().filter(|drain| drain.is_pending()) {
+            log::warn!(partition = %drain.partition().name(),
+                "stopping before all in-sync replicas have the records that were written with \
+                 acks=1, so the next leader may lack them; acks=all prevents that");
+        }
 
         let left = async {
             loop {

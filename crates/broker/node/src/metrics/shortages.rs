@@ -98,12 +98,12 @@ impl Resource {
         match self {
             Self::Cpu => "Add CPU or nodes, or set a quota",
             Self::Disk => {
-                "Use a faster disk, add nodes, or set a quota. If a single write takes over 100 ms \
-                 without load, raise produce.backlog.max.ms"
+                "Use a faster disk, add nodes, or set a quota. If a small write takes over 100 ms \
+                 without load, set produce.backlog.max.ms to twice that time"
             }
             Self::Replication => {
-                "Check the network and the followers' disks, or set a quota. If a single write \
-                 takes over 100 ms without load, raise produce.backlog.max.ms"
+                "Check the network and the followers' disks, or set a quota. If a small write \
+                 takes over 100 ms without load, set produce.backlog.max.ms to twice that time"
             }
             Self::Memory => {
                 "Create fewer of them, let each producer write to fewer partitions, add memory, or \
@@ -267,8 +267,8 @@ mod tests {
 
         let expected = "the node's disk cannot keep up, so it delays its busiest producers, above \
                         all b (70%), d (15%), a (10%). Use a faster disk, add nodes, or set a \
-                        quota. If a single write takes over 100 ms without load, raise \
-                        produce.backlog.max.ms";
+                        quota. If a small write takes over 100 ms without load, set \
+                        produce.backlog.max.ms to twice that time";
         assert_eq!(shortages.describe(MonotonicMs(65_000)), [expected]);
         assert!(shortages.describe(MonotonicMs(65_001)).is_empty());
     }

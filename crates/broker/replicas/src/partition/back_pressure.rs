@@ -35,6 +35,12 @@ impl Partition {
         }
     }
 
+    /// A number that changes while its followers take records.
+    pub(super) fn progress(&self) -> i64 {
+        let pieces = self.backlog.load().as_ref().map_or(0, |membership| membership.piece_bytes());
+        self.high_watermark().0.wrapping_add(pieces)
+    }
+
     /// Whether its followers lag only because their links are full. They then stay in the ISR for
     /// up to `replica.lag.time.max.ms`, because nothing would hold the producers back without them.
     pub(super) fn has_busy_followers(&self, now: MonotonicMs) -> bool {
@@ -65,10 +71,14 @@ impl Partition {
         membership
     }
 
-    /// To be called when the records may wait for something else from now on.
-    pub(super) fn leave_backlog(&self) {
-        if self.backlog.load().is_some() {
-            self.backlog.store(None);
+    /// To be called when the records may wait for something else from now on. Uncommitted bytes
+    /// move along, because they would otherwise count as committed, and raise the limit.
+    pub(super) fn change_backlog(self: &Arc<Self>) {
+        let Some(old) = self.backlog.load_full() else { return };
+
+        match self.uncommitted_bytes() {
+            0 => self.backlog.store(None),
+            bytes => old.move_to(&self.join_backlog(), bytes),
         }
     }
 
@@ -180,6 +190,25 @@ mod tests {
 
         partition.note_piece(32 << 10);
         assert!(partition.has_busy_followers(MonotonicMs(0)));
+    }
+
+    #[tokio::test]
+    async fn uncommitted_bytes_still_count_after_a_change_of_the_isr() {
+        let mut leader = Fixture::start("page-cache").await;
+        let all = [NODE, NodeId(8), NodeId(9)];
+        leader.register(&all).await;
+        leader.create("t", 1, 1).await;
+        leader.change(0, |image| [image.replicas, image.isr] = [all.to_vec(), all.to_vec()]).await;
+        let partition = leader.partition(0);
+        fill(&partition);
+
+        for members in [3, 2, 3] {
+            leader.change(0, |image| image.isr = all[..members].to_vec()).await;
+
+            let backlog = partition.full_backlog().expect("the bytes count");
+            assert!(backlog.wait(&Usage::default(), 100).now_or_never().is_none());
+            assert!(partition.has_busy_followers(MonotonicMs(0)));
+        }
     }
 
     #[tokio::test]

@@ -172,10 +172,21 @@ impl Membership {
         }
     }
 
+    /// Has `bytes` count for the partition's `new` membership instead.
+    pub(super) fn move_to(&self, new: &Arc<Self>, bytes: i64) {
+        self.backlog.appended.fetch_sub(bytes, Ordering::Relaxed);
+        new.add(bytes.cast_unsigned());
+    }
+
     /// Counts a piece of a batch as progress, because the whole batch can take many seconds.
     pub(super) fn note_piece(&self, bytes: usize) {
         self.backlog.piece_bytes.fetch_add(bytes as i64, Ordering::Relaxed);
         self.backlog.measure();
+    }
+
+    /// The bytes of all pieces that were sent for its backlog.
+    pub(super) fn piece_bytes(&self) -> i64 {
+        self.backlog.piece_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns false if an append has come just now, and has found the partition still listed.

@@ -9,6 +9,7 @@ use gofka_node::clock::timer_now;
 use super::replica::Partition;
 
 const CHECK_PAUSE: Duration = Duration::from_millis(5);
+const STALL_MAX: Duration = Duration::from_secs(3);
 
 /// The partition refuses writes with `acks=1` until this is dropped.
 #[derive(Debug)]
@@ -23,17 +24,33 @@ impl Draining {
         Self { partition, acknowledged_end }
     }
 
-    /// Drains `partitions`, and waits for at most `limit` until all drains are complete.
+    /// Drains `partitions`, and waits for at most `limit` until all drains are complete. It gives up
+    /// earlier if the followers take nothing for [`STALL_MAX`].
     pub async fn all(partitions: Vec<Arc<Partition>>, limit: Duration) -> Vec<Self> {
         let drains: Vec<Self> = partitions.into_iter().map(Self::begin).collect();
+        let mut pending: Vec<&Self> = drains.iter().collect();
 
         let began = timer_now();
-        for drain in &drains {
-            while !drain.is_complete() && drain.partition.leads() && began.elapsed() < limit {
-                tokio::time::sleep(CHECK_PAUSE).await;
+        let mut last_step = (0, began);
+        loop {
+            pending.retain(|drain| drain.is_pending());
+            let progress = pending.iter().map(|drain| drain.partition.progress());
+            let progress = progress.fold(0, i64::wrapping_add);
+            if progress != last_step.0 {
+                last_step = (progress, timer_now());
             }
+
+            if pending.is_empty() || began.elapsed() >= limit || last_step.1.elapsed() >= STALL_MAX
+            {
+                return drains;
+            }
+            tokio::time::sleep(CHECK_PAUSE).await;
         }
-        drains
+    }
+
+    /// Whether this broker still leads, and alone has acknowledged records.
+    pub fn is_pending(&self) -> bool {
+        !self.is_complete() && self.partition.leads()
     }
 
     pub fn partition(&self) -> &Arc<Partition> {
@@ -89,5 +106,21 @@ mod tests {
         assert_eq!(append(1), Err(ErrorCode::NotLeaderOrFollower));
         drop(drain);
         append(1).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_drain_lasts_while_the_followers_take_records() {
+        let (leader, _follower) = pair("page-cache", &BOTH).await;
+        let partition = leader.partition(0);
+        partition.append(batch(5_000), AppendOptions::client(NOW, true).with_acks(1)).unwrap();
+        tokio::time::pause();
+
+        let drain = tokio::spawn(Draining::all(vec![partition.clone()], Duration::MAX));
+        for _ in 0..5 {
+            tokio::time::sleep(STALL_MAX / 2).await;
+            partition.note_piece(32 << 10);
+            assert!(!drain.is_finished());
+        }
+        assert!(drain.await.unwrap()[0].is_pending());
     }
 }

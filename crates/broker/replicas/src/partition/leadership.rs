@@ -185,7 +185,7 @@ impl Partition {
         if self.prepare_to_lead(&told, dirs, now) && self.settle_lost_end(&told, dirs) {
             self.leadership.runner.set_leadership(&mut Owner(self), &told, now.monotonic);
         }
-        self.leave_backlog();
+        self.change_backlog();
         self.tell_removed();
     }
 

@@ -170,7 +170,7 @@ impl Partition {
     pub fn set_config(self: &Arc<Self>, config: Arc<TopicConfig>) {
         self.log.set_config(config.clone());
         self.change_rules(config);
-        self.leave_backlog();
+        self.change_backlog();
         // From `page-cache` to `fsync`: what is not synced yet becomes part of the promise.
         if self.log.synced_offset() < self.log.log_end_offset() {
             self.flusher().request(self);
