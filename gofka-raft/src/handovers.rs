@@ -12,8 +12,9 @@ use gofka_core::handover::{Handover, HandoverPolicy, Peer};
 use gofka_core::ids::NodeId;
 use gofka_core::time::{MonotonicMs, Now};
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 
+use crate::drains::{DrainRequest, Drains};
 use crate::image::BrokerImage;
 use crate::network::peers::PeerApi;
 use crate::node::Node;
@@ -44,6 +45,7 @@ pub struct Handovers {
     state: Mutex<State>,
     noted: Notify,
     leader_return: Notify,
+    pub(crate) drains: Drains,
     /// Since [`State::counted_since`].
     replicated_bytes: AtomicU64,
 }
@@ -80,6 +82,7 @@ impl Handovers {
             state: Mutex::new(state),
             noted: Notify::new(),
             leader_return: Notify::new(),
+            drains: Drains::default(),
             replicated_bytes: AtomicU64::new(0),
         }
     }
@@ -109,6 +112,11 @@ impl Handovers {
     /// leaders.
     pub async fn leader_return_requested(&self) {
         self.leader_return.notified().await;
+    }
+
+    /// The partitions that the active controller is about to take from this broker.
+    pub fn drain_requests(&self) -> mpsc::Receiver<DrainRequest> {
+        self.drains.subscribe()
     }
 
     pub(crate) fn request_leader_return(&self) {

@@ -17,6 +17,7 @@ use openraft::error::ClientWriteError;
 use tokio::sync::Mutex;
 
 use crate::decisions::{Decision, Environment};
+use crate::drains;
 use crate::image::MetadataImage;
 use crate::long_work;
 use crate::network::Refusal;
@@ -169,6 +170,12 @@ impl Proposer {
             // Otherwise the broker could be fenced again before it has responded to raft.
             node.peers.contacts.heard(request.heartbeat.id, node.now());
         }
+
+        let image = node.image();
+        if drains::may_replace_leaders(request, &image) && node.leading_term().await.is_some() {
+            drains::ask_leaders(node, &image, &self.decide(request, &image).records).await;
+        }
+        drop(image);
 
         let is_too_much = request.grows() && node.log.disk_space().is_short();
         loop {

@@ -244,7 +244,8 @@ impl RpcServer {
             | PeerApi::Digest
             | PeerApi::Metadata
             | PeerApi::Symptoms
-            | PeerApi::ReturnLeaders => is_member(),
+            | PeerApi::ReturnLeaders
+            | PeerApi::Drain => is_member(),
             PeerApi::Append | PeerApi::Snapshot | PeerApi::Vote | PeerApi::PreVote => {
                 let may_be_behind = || !node.hears_quorum() || !node.knows_itself();
                 is_member() || may_be_behind() || self.followed.lock().as_ref() == Some(key)
@@ -320,6 +321,13 @@ impl Services {
             PeerApi::ReturnLeaders => {
                 answer(&self.open::<()>(body).map(|_| node.handovers.request_leader_return()))
             }
+            PeerApi::Drain => match self.open(body) {
+                Ok((_, partitions)) => {
+                    node.handovers.drains.drain(partitions).await;
+                    answer(&Ok(()))
+                }
+                Err(refusal) => answer::<()>(&Err(refusal)),
+            },
             PeerApi::Greet => {
                 if matches!(self.open::<bool>(body), Ok((_, true))) {
                     node.new_generation.notify_one();

@@ -12,8 +12,8 @@ use crate::decisions::RECOVERY_FEATURE;
 
 /// From this level of [`RECOVERY_FEATURE`] on, voters raise their generation each second.
 const LIMITED_WAITS_LEVEL: i16 = 2;
-/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`] and `ReturnLeaders`,
-/// knows `TrustPolicy::enforces_acls`, and accepts batches in pieces.
+/// From this level on, a broker responds to [`crate::PeerApi::Symptoms`], `ReturnLeaders` and
+/// `Drain`, knows `TrustPolicy::enforces_acls`, and accepts batches in pieces.
 const HANDOVERS_LEVEL: i16 = 3;
 
 impl BrokerImage {

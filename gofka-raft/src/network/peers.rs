@@ -45,10 +45,12 @@ pub enum PeerApi {
     Symptoms = 20_012,
     /// A broker should return the partitions that it leads to their preferred leaders.
     ReturnLeaders = 20_013,
+    /// A leader should drain partitions, because they are about to get another leader.
+    Drain = 20_014,
 }
 
 impl PeerApi {
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 15] = [
         Self::Append,
         Self::Vote,
         Self::Snapshot,
@@ -63,6 +65,7 @@ impl PeerApi {
         Self::Metadata,
         Self::Symptoms,
         Self::ReturnLeaders,
+        Self::Drain,
     ];
 
     /// The API of this key, if it is one of these.

@@ -461,6 +461,7 @@ fn keys_of_the_internal_listener() {
         Metadata {} = 20_011,
         Symptoms {} = 20_012,
         ReturnLeaders {} = 20_013,
+        Drain {} = 20_014,
     });
 }
 

@@ -7,6 +7,7 @@ pub mod auto_creation;
 pub mod balancer;
 pub mod catch_up;
 pub mod disk_report;
+mod drains;
 pub mod internal;
 mod leader_return;
 pub mod lifecycle;

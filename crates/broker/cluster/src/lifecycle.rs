@@ -14,11 +14,12 @@ use gofka_core::ids::NodeId;
 use gofka_node::log;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
-use gofka_replicas::partition::{Draining, Partitions};
+use gofka_replicas::partition::Partitions;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::balancer::Balancer;
+use super::drains;
 use super::leader_return::{self, applied_here, led_where};
 use super::log_comparison::LogCollector;
 use super::slow_link::SlowLink;
@@ -55,6 +56,8 @@ impl Lifecycle {
 
         let returning = leader_return::run(lifecycle.controller.clone(), partitions.clone());
         lifecycle.tasks.spawn(lifecycle.stop.clone().run_until_cancelled_owned(returning));
+        let draining = drains::run(lifecycle.controller.clone(), partitions.clone());
+        lifecycle.tasks.spawn(lifecycle.stop.clone().run_until_cancelled_owned(draining));
 
         let asked = lifecycle.controller.clone();
         let images = (asked.subscribe(), partitions.applied());
@@ -104,12 +107,7 @@ impl Lifecycle {
         }
 
         let with_successor = led_where(&self.partitions, |partition| partition.isr.len() > 1);
-        let drains = Draining::all(with_successor, DRAIN_LIMIT).await;
-        for drain in drains.iter().filter(|drain| drain.is_pending()) {
-            log::warn!(partition = %drain.partition().name(),
-                "stopping before all in-sync replicas have the records that were written with \
-                 acks=1, so the next leader may lack them; acks=all prevents that");
-        }
+        let _drains = drains::drain_or_warn(with_successor, DRAIN_LIMIT).await;
 
         let left = async {
             loop {

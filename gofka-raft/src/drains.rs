@@ -1,0 +1,107 @@
+//! Has a live leader drain its partitions before the controller gives them to another broker.
+//!
+//! The records that it has acknowledged with `acks=1` would otherwise be lost. `propose.rs` calls
+//! this for elections, reassignments and the balancer. A broker that starts a handover drains first.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use gofka_core::ids::NodeId;
+use parking_lot::Mutex;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::image::{MetadataImage, PartitionId, PartitionImage};
+use crate::network::peers::PeerApi;
+use crate::node::Node;
+use crate::record::MetadataRecord;
+use crate::requests::Request;
+
+/// The controller waits this long for the leaders. It leaves time for the request itself.
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
+const QUEUED_MAX: usize = 64;
+
+/// The partitions that this broker should drain.
+#[derive(Debug)]
+pub struct DrainRequest {
+    pub partitions: Vec<PartitionId>,
+    /// The controller proceeds when this is dropped.
+    pub done: oneshot::Sender<()>,
+}
+
+/// Passes the requests to this node's broker, once that runs.
+#[derive(Debug, Default)]
+pub(crate) struct Drains {
+    broker: Mutex<Option<mpsc::Sender<DrainRequest>>>,
+}
+
+impl Drains {
+    pub(crate) fn subscribe(&self) -> mpsc::Receiver<DrainRequest> {
+        let (sender, receiver) = mpsc::channel(QUEUED_MAX);
+        *self.broker.lock() = Some(sender);
+        receiver
+    }
+
+    /// Returns when the broker has drained `partitions`, or has given up.
+    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) {
+        let Some(broker) = self.broker.lock().clone() else { return };
+        let (done, is_done) = oneshot::channel();
+
+        if broker.send(DrainRequest { partitions, done }).await.is_ok() {
+            let _ = is_done.await;
+        }
+    }
+}
+
+/// Whether `request` may replace a leader that has not asked for that.
+pub(crate) fn may_replace_leaders(request: &Request, image: &MetadataImage) -> bool {
+    let leaves = |partition: &PartitionImage| {
+        partition.leader.is_some_and(|leader| partition.removing.contains(&leader))
+    };
+
+    match request {
+        Request::ElectLeaders(_)
+        | Request::AlterReassignments(_)
+        | Request::BalanceLeaders(_)
+        | Request::ChangeBalancer(_) => true,
+        // It can complete a reassignment.
+        Request::AlterIsr(_) => {
+            image.unsteady_topics().flat_map(|topic| &topic.partitions).any(leaves)
+        }
+        _ => false,
+    }
+}
+
+/// Asks the leaders that `records` would replace, and waits for them.
+pub(crate) async fn ask_leaders(node: &Node, image: &MetadataImage, records: &[MetadataRecord]) {
+    let mut replaced: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
+    for record in records {
+        if let MetadataRecord::PartitionChange { topic, index, change } = record
+            && let Some(Some(next)) = change.leader
+            && let Some(leader) = image.partition_by_id((*topic, *index)).and_then(|now| now.leader)
+            && leader != next
+            && image.brokers.get(&leader).is_some_and(|broker| broker.coordinates_handovers())
+        {
+            replaced.entry(leader).or_default().push((*topic, *index));
+        }
+    }
+
+    let asked = replaced.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
+    if tokio::time::timeout(DRAIN_TIMEOUT, join_all(asked)).await.is_err() {
+        tracing::warn!(
+            "replacing a leader that has not responded, so records with acks=1 may be lost"
+        );
+    }
+}
+
+async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) {
+    if leader == node.id {
+        return node.handovers.drains.drain(partitions).await;
+    }
+    let Some(member) = node.member(leader) else { return };
+
+    let call = node.peers.call(leader, &member, PeerApi::Drain, &partitions, DRAIN_TIMEOUT);
+    if !matches!(call.await, Ok(Ok(()))) {
+        tracing::debug!(%leader, "the leader has not confirmed that it has drained its partitions");
+    }
+}
