@@ -1,21 +1,21 @@
-//! Damages one file of a stopped node's partitions.
+//! Damages one file of a stopped node.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Result;
 use fastrand::Rng;
 
-use crate::client::TOPIC;
+use crate::files::files_below;
+
+/// A node may refuse to start if these are damaged.
+const REQUIRED: [&str; 4] =
+    ["__cluster_metadata-0", "meta.properties", ".gofka_journal_0", ".gofka_journal_1"];
 
 /// Returns what it has done.
 pub(crate) fn damage_one_file(log_dir: &Path, random: &mut Rng) -> Result<String> {
-    let mut files = Vec::new();
-    for partition in sorted_entries(log_dir)? {
-        if partition.file_name().is_some_and(|name| name.to_string_lossy().starts_with(TOPIC)) {
-            files.extend(sorted_entries(&partition)?);
-        }
-    }
+    let mut files = files_below(log_dir)?;
+    files.retain(|file| !REQUIRED.iter().any(|name| file.starts_with(log_dir.join(name))));
 
     // Each kind of file is as likely as any other, however many there are of it.
     let mut kinds: Vec<_> = files.iter().map(|file| kind_of(file)).collect();
@@ -47,14 +47,4 @@ pub(crate) fn damage_one_file(log_dir: &Path, random: &mut Rng) -> Result<String
 
 fn kind_of(file: &Path) -> String {
     file.extension().or(file.file_name()).unwrap_or_default().to_string_lossy().into_owned()
-}
-
-fn sorted_entries(directory: &Path) -> Result<Vec<PathBuf>> {
-    let mut paths = Vec::new();
-    for entry in fs::read_dir(directory)? {
-        paths.push(entry?.path());
-    }
-
-    paths.sort_unstable();
-    Ok(paths)
 }

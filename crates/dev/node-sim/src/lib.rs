@@ -1,17 +1,19 @@
 //! `gofka-node-sim`: runs three processes of the shipped binary and a client on simulated time and
 //! a simulated network, with the faults that a seed chooses (ADR 47).
 //!
-//! `gofka-sim-preload` makes each process deterministic. `world.rs` runs one of them at a time.
+//! `gofka-sim-preload` makes each process deterministic. `world` runs one of them at a time.
 //!
 //! **Invariant:** on one machine, a seed and a binary always give the same trace.
 
 mod client;
 mod damage;
-mod faults;
+mod files;
 mod links;
 mod machine;
 mod network;
 mod process;
+mod replicas;
+mod scenario;
 mod trace;
 mod world;
 
@@ -22,8 +24,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
 
-use faults::Load;
 use process::Programs;
+use scenario::Scenario;
 
 #[derive(Parser)]
 #[command(about = "Runs the shipped binary as a cluster on simulated time, with random faults")]
@@ -40,9 +42,9 @@ struct Arguments {
     /// Print every event and the logs of all processes
     #[arg(long)]
     trace: bool,
-    /// Be the client of a simulation
+    /// Be the client of this seed
     #[arg(long, hide = true)]
-    client: Option<Load>,
+    client: Option<u64>,
 }
 
 fn parse_range(text: &str) -> Result<Range<u64>> {
@@ -62,9 +64,9 @@ fn run_seed(seed: u64, programs: &Programs, arguments: &Arguments) -> Result<Str
 /// Runs the seeds that the command line names.
 pub fn run() -> Result<ExitCode> {
     let arguments = Arguments::parse();
-    if let Some(load) = arguments.client {
+    if let Some(seed) = arguments.client {
         // The world shows the last line.
-        let result = client::run(load).inspect_err(|error| println!("{error:#}"));
+        let result = client::run(&Scenario::new(seed)).inspect_err(|error| println!("{error:#}"));
         return Ok(if result.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
 

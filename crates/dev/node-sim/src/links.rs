@@ -12,17 +12,18 @@ pub(crate) const HOSTS: usize = NODES + 1;
 
 const FULL_BYTES_PER_SECOND: u64 = 1_000_000_000;
 
-pub(crate) fn address_of(host: usize) -> Ipv4Addr {
-    Ipv4Addr::new(10, 0, 0, host as u8 + 1)
+pub(crate) fn address_of(host: usize, subnet: u8) -> Ipv4Addr {
+    Ipv4Addr::new(10, 0, subnet, host as u8 + 1)
 }
 
 pub(crate) fn host_at(address: SocketAddrV4) -> Option<usize> {
-    (0..HOSTS).find(|host| address_of(*host) == *address.ip())
+    (0..HOSTS).find(|host| address_of(*host, address.ip().octets()[2]) == *address.ip())
 }
 
-/// The `port` of each node, with commas between them.
+/// The `port` at the first address of each node, with commas between them.
 pub(crate) fn nodes_at(port: u16) -> String {
-    let addresses: Vec<_> = (0..NODES).map(|node| format!("{}:{port}", address_of(node))).collect();
+    let addresses: Vec<_> =
+        (0..NODES).map(|node| format!("{}:{port}", address_of(node, 0))).collect();
     addresses.join(",")
 }
 
@@ -68,7 +69,6 @@ impl Links {
         }
     }
 
-    /// TCP repeats what a cut link drops, so those bytes arrive when the cut has ended.
     pub(crate) fn is_cut(&self, from: usize, to: usize) -> bool {
         self.cuts[from][to] > 0
     }

@@ -27,10 +27,7 @@ pub(crate) struct Disk(());
 
 impl Disk {
     pub(crate) fn mount() -> Result<Self> {
-        let arguments = ["-t", "tmpfs", "-o", "size=16g", "simulation", DIRECTORY];
-        let status = Command::new("mount").args(arguments).status().context("cannot run mount")?;
-
-        ensure!(status.success(), "cannot mount a tmpfs at {DIRECTORY}");
+        run_tool("mount", &["-t", "tmpfs", "-o", "size=16g", "simulation", DIRECTORY])?;
         Ok(Self(()))
     }
 }
@@ -38,6 +35,14 @@ impl Disk {
 impl Drop for Disk {
     fn drop(&mut self) {
         // After a failure, the file system ends with the namespace.
-        let _ = Command::new("umount").arg(DIRECTORY).status();
+        let _ = run_tool("umount", &["--lazy", DIRECTORY]);
     }
+}
+
+pub(crate) fn run_tool(name: &str, arguments: &[&str]) -> Result<()> {
+    let status = Command::new(name).args(arguments).status();
+    let status = status.with_context(|| format!("cannot run {name}"))?;
+
+    ensure!(status.success(), "{name} {} has failed", arguments.join(" "));
+    Ok(())
 }

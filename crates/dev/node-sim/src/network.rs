@@ -1,7 +1,8 @@
 //! Carries the bytes of all connections. `sockets.rs` in `gofka-sim-preload` is the other side.
 //!
 //! A connection has a Unix socket to each of its two processes. Its bytes are read at once, and
-//! written when `links.rs` says that they arrive.
+//! written when `links.rs` says that they arrive. What a cut link drops is sent again after waits
+//! that double, as in TCP, so it can arrive long after the cut.
 
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read, Write};
@@ -22,6 +23,9 @@ const WINDOW_BYTES: usize = 128 << 10;
 const PACKET_BYTES: usize = 16 << 10;
 /// A sender cannot have been waiting for room in its socket if that held less.
 const FULL_SOCKET_BYTES_MIN: usize = 512;
+/// The first waits before a connection request and a packet are sent again.
+const CALL_RETRY: Duration = Duration::from_secs(1);
+const PACKET_RETRY: Duration = Duration::from_millis(200);
 
 pub(crate) struct Network {
     pub(crate) name: String,
@@ -40,6 +44,7 @@ struct Call {
     addresses: [SocketAddrV4; 2],
     hosts: [usize; 2],
     arrives_at: Duration,
+    retry_after: Duration,
 }
 
 /// One end of a connection, with what it has sent.
@@ -52,6 +57,7 @@ struct End {
     has_ended: bool,
     /// The other end's socket is full.
     is_blocked: bool,
+    retry_after: Duration,
 }
 
 impl Network {
@@ -74,13 +80,10 @@ impl Network {
 
     /// When something arrives next.
     pub(crate) fn next_arrival(&self) -> Option<Duration> {
-        let is_open = |call: &&Call| !self.is_cut_either_way(call.hosts);
-        let calls = self.calls.iter().filter(is_open).map(|call| call.arrives_at);
+        let calls = self.calls.iter().map(|call| call.arrives_at);
 
-        let directions = self.connections.iter().flat_map(|[one, two]| [(one, two), (two, one)]);
-        let moving = directions
-            .filter(|(from, to)| !from.is_blocked && !self.links.is_cut(from.host, to.host));
-        let packets = moving.filter_map(|(from, _)| Some(from.packets.front()?.0));
+        let moving = self.connections.iter().flatten().filter(|end| !end.is_blocked);
+        let packets = moving.filter_map(|end| Some(end.packets.front()?.0));
         calls.chain(packets).min()
     }
 
@@ -111,8 +114,13 @@ impl Network {
 
     /// Passes on everything that has arrived by `now`.
     pub(crate) fn deliver(&mut self, now: Duration, trace: &mut Trace) -> Result<()> {
-        for call in std::mem::take(&mut self.calls) {
-            if call.arrives_at <= now && !self.is_cut_either_way(call.hosts) {
+        for mut call in std::mem::take(&mut self.calls) {
+            if call.arrives_at <= now && self.is_cut_either_way(call.hosts) {
+                call.arrives_at = now + call.retry_after;
+                call.retry_after *= 2;
+            }
+
+            if call.arrives_at <= now {
                 self.connect(call, now, trace)?;
             } else {
                 self.calls.push(call);
@@ -148,7 +156,8 @@ impl Network {
             let to = host_at(addresses[1]).with_context(|| format!("no host has {}", words[2]))?;
 
             let arrives_at = self.links.arrival(host, to, 0, now);
-            self.calls.push(Call { socket, addresses, hosts: [host, to], arrives_at });
+            let hosts = [host, to];
+            self.calls.push(Call { socket, addresses, hosts, arrives_at, retry_after: CALL_RETRY });
         }
     }
 
@@ -196,9 +205,16 @@ impl Network {
 
     fn write(&mut self, index: usize, side: usize, now: Duration, trace: &mut Trace) {
         let [from, to] = self.connections[index].get_disjoint_mut([side, 1 - side]).expect("two");
-        if from.is_blocked || self.links.is_cut(from.host, to.host) {
+        let Some((arrives_at, _)) = from.packets.front_mut() else { return };
+        if from.is_blocked || *arrives_at > now {
             return;
         }
+        if self.links.is_cut(from.host, to.host) {
+            *arrives_at = now + from.retry_after;
+            from.retry_after *= 2;
+            return;
+        }
+        from.retry_after = PACKET_RETRY;
 
         let was_full = from.bytes >= WINDOW_BYTES;
         while let Some((_, packet)) = from.packets.front_mut().filter(|(at, _)| *at <= now) {
@@ -230,6 +246,7 @@ impl End {
             bytes: 0,
             has_ended: false,
             is_blocked: false,
+            retry_after: PACKET_RETRY,
         }
     }
 

@@ -4,11 +4,13 @@ use std::fs::File;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
+use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use rustix::process::Signal;
 
 /// In real time. Only a wait that `gofka-sim-preload` does not replace takes this long.
 const HANG: Duration = Duration::from_secs(60);
@@ -40,6 +42,15 @@ impl Programs {
     }
 }
 
+/// How quick the CPU and the disk of a host are. `kernel.rs` in `gofka-sim-preload` has the details.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Speed {
+    pub(crate) step_time: Duration,
+    pub(crate) sync_time: Duration,
+    pub(crate) byte_time: Duration,
+    pub(crate) disk_hangs_until: Duration,
+}
+
 pub(crate) struct Process {
     child: Child,
     control: UnixStream,
@@ -47,6 +58,9 @@ pub(crate) struct Process {
     pub(crate) busy_until: Duration,
     pub(crate) wakes_at: Duration,
     pub(crate) exit_status: Option<ExitStatus>,
+    is_stopping: bool,
+    /// It gets this signal when it next runs.
+    signal: Option<Signal>,
 }
 
 impl Process {
@@ -60,16 +74,44 @@ impl Process {
         // Otherwise its copy of the other end would hide the end of the process.
         drop(command);
 
-        let mut process =
-            Self { child, control, busy_until: now, wakes_at: now, exit_status: None };
+        let mut process = Self {
+            child,
+            control,
+            busy_until: now,
+            wakes_at: now,
+            exit_status: None,
+            is_stopping: false,
+            signal: None,
+        };
         process.wait()?;
         Ok(process)
     }
 
     /// Lets it run until all of its threads wait, or it ends.
-    pub(crate) fn run(&mut self, now: Duration) -> Result<()> {
-        self.control.write_all(&(now.as_nanos() as u64).to_ne_bytes())?;
+    pub(crate) fn run(&mut self, now: Duration, speed: Speed) -> Result<()> {
+        let times =
+            [now, speed.step_time, speed.sync_time, speed.byte_time, speed.disk_hangs_until];
+        let mut words = times.map(|time| (time.as_nanos() as u64).to_ne_bytes()).to_vec();
+        words.push(self.signal.take().map_or(0, |signal| signal.as_raw() as u64).to_ne_bytes());
+
+        self.control.write_all(words.as_flattened())?;
         self.wait()
+    }
+
+    pub(crate) fn stop(&mut self, now: Duration) {
+        self.is_stopping = true;
+        self.signal = Some(Signal::TERM);
+        self.wake(now);
+    }
+
+    /// Whether it has ended as [`Self::stop`] has asked.
+    pub(crate) fn has_stopped(&self) -> bool {
+        let signal = self.exit_status.and_then(|status| status.signal());
+        self.is_stopping && (self.has_succeeded() || signal == Some(Signal::TERM.as_raw()))
+    }
+
+    pub(crate) fn has_succeeded(&self) -> bool {
+        self.exit_status.is_some_and(|status| status.success())
     }
 
     /// Has it run as soon as it can, because one of its sockets has changed.

@@ -1,4 +1,5 @@
-//! The load and the faults of one seed. A node has one fault at a time.
+//! The settings, the workloads and the faults of one seed. The world and the client both derive
+//! them from it.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -7,23 +8,53 @@ use fastrand::Rng;
 
 use crate::links::NODES;
 
-/// The cluster has formed before this time, and the client writes until its end.
-pub(crate) const FAULT_TIME_MS: Range<u64> = 3_000..25_000;
+/// The cluster has formed before the start of this range, and all faults have ended at its end.
+const FAULT_TIME_MS: Range<u64> = 3_000..25_000;
+/// In bytes per second. A node with a slower link may count as failed.
+const WORKING_LINK: Range<u64> = 250_000..1_000_000;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) struct Scenario {
+    pub(crate) load: Load,
+    pub(crate) workloads: Vec<Workload>,
+    /// The client begins no more work after this time.
+    pub(crate) load_time: Duration,
+    /// `durability=fsync`, with which all nodes may lose power.
+    pub(crate) syncs: bool,
+    /// The only node whose files or address can change.
+    victim: usize,
+    /// The latest change comes first.
+    pub(crate) changes: Vec<Change>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Load {
     /// Idempotent producers with `acks=all`, under any fault.
     Light,
-    /// More than a slow link carries, with `acks=1`. No node fails, so no record may be lost.
+    /// More than the nodes can replicate, with `acks=1`. No node fails, so no record may be lost.
     Heavy,
+    /// Like `Heavy` for a few seconds, but all links keep this many bytes per second to the end.
+    Burst(u64),
 }
 
-#[derive(Clone, Copy, Debug, Hash)]
+/// What the client does besides writing records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Workload {
+    Transactions,
+    Group,
+    Queue,
+    Compaction,
+    Retention,
+    Elections,
+    Moves,
+}
+
+/// A node has one fault at a time.
+#[derive(Clone, Copy, Debug, Hash, PartialEq, Eq)]
 pub(crate) enum Fault {
-    /// The process is killed, and starts again at the end. The page cache stays.
-    Kill,
-    /// The same, and one of its files is damaged meanwhile. Only one node of a seed gets this.
-    Damage,
+    /// The process ends in this way, and starts again at the end of the fault.
+    Restart(Restart),
+    /// At the end, it restarts with the files that it had at the beginning.
+    Rollback,
     Pause,
     /// No bytes pass between it and the other nodes.
     Isolation,
@@ -31,6 +62,25 @@ pub(crate) enum Fault {
     OneWayCut(usize),
     /// The other nodes reach it with this many bytes per second.
     SlowLink(u64),
+    /// Its disk writes this many bytes per second.
+    SlowDisk(u64),
+    /// No sync ends before this time.
+    HungDisk(Duration),
+    /// Each step of a thread takes this long.
+    SlowCpu(Duration),
+}
+
+#[derive(Clone, Copy, Debug, Hash, PartialEq, Eq)]
+pub(crate) enum Restart {
+    /// With SIGTERM, and with SIGKILL if the fault ends first.
+    Stop,
+    /// The page cache stays.
+    Kill,
+    PowerCut,
+    /// A kill, after which one of its files is damaged.
+    Damage,
+    /// A kill, after which it has another IP address.
+    NewAddress,
 }
 
 /// The beginning or the end of a fault.
@@ -42,40 +92,103 @@ pub(crate) struct Change {
     pub(crate) begins: bool,
 }
 
-/// The latest change comes first.
-pub(crate) fn plan(load: Load, random: &mut Rng) -> Vec<Change> {
-    const SLOW_LINK: usize = 5;
-    let kinds: Vec<usize> = match load {
-        Load::Light => (0..=SLOW_LINK).filter(|_| random.bool()).collect(),
-        Load::Heavy => vec![SLOW_LINK],
-    };
-    let damaged = random.usize(..NODES);
+const WORKLOADS: [Workload; 7] = [
+    Workload::Transactions,
+    Workload::Group,
+    Workload::Queue,
+    Workload::Compaction,
+    Workload::Retention,
+    Workload::Elections,
+    Workload::Moves,
+];
 
-    let mut changes = Vec::new();
-    for node in 0..NODES {
+/// [`Scenario::add_faults`] chooses the numbers.
+const SLOWDOWNS: [Fault; 3] =
+    [Fault::SlowLink(0), Fault::SlowDisk(0), Fault::SlowCpu(Duration::ZERO)];
+const FAILURES: [Fault; 10] = [
+    Fault::Restart(Restart::Stop),
+    Fault::Restart(Restart::Kill),
+    Fault::Restart(Restart::PowerCut),
+    Fault::Restart(Restart::Damage),
+    Fault::Restart(Restart::NewAddress),
+    Fault::Rollback,
+    Fault::Pause,
+    Fault::Isolation,
+    Fault::OneWayCut(0),
+    Fault::HungDisk(Duration::ZERO),
+];
+
+impl Scenario {
+    pub(crate) fn new(seed: u64) -> Self {
+        let mut random = Rng::with_seed(seed);
+        let load = match random.u8(..10) {
+            0 => Load::Heavy,
+            1 => Load::Burst(random.u64(WORKING_LINK)),
+            _ => Load::Light,
+        };
+        let mut scenario = Self {
+            load,
+            workloads: Vec::new(),
+            load_time: Duration::from_millis(FAULT_TIME_MS.end),
+            syncs: random.u8(..3) == 0,
+            victim: random.usize(..NODES),
+            changes: Vec::new(),
+        };
+
+        let kinds = match load {
+            Load::Light => {
+                scenario.workloads = WORKLOADS.into_iter().filter(|_| random.bool()).collect();
+                // TCP repeats the bytes of a long cut long after its end.
+                scenario.load_time += Duration::from_secs(random.u64(..20));
+                let odds = random.u8(2..8);
+                FAILURES.into_iter().chain(SLOWDOWNS).filter(|_| random.u8(..odds) == 0).collect()
+            }
+            Load::Heavy => {
+                let changes = [Workload::Elections, Workload::Moves];
+                scenario.workloads = changes.into_iter().filter(|_| random.bool()).collect();
+                SLOWDOWNS.into_iter().filter(|_| random.u8(..4) > 0).collect()
+            }
+            Load::Burst(_) => Vec::new(),
+        };
+        for node in 0..NODES {
+            scenario.add_faults(node, &kinds, &mut random);
+        }
+
+        scenario.changes.sort_by_key(|change| std::cmp::Reverse(change.at));
+        scenario
+    }
+
+    fn add_faults(&mut self, node: usize, kinds: &[Fault], random: &mut Rng) {
         let mut end_ms = FAULT_TIME_MS.start;
-        while let Some(kind) = random.choice(&kinds) {
+        while let Some(kind) = random.choice(kinds) {
             let start_ms = end_ms + random.u64(1..12_000);
-            let longest_ms = if random.bool() { 2_000 } else { 12_000 };
+            let longest_ms = if random.bool() { 2_000 } else { 20_000 };
             end_ms = (start_ms + random.u64(1..longest_ms)).min(FAULT_TIME_MS.end);
             if start_ms >= end_ms {
-                break;
+                return;
             }
 
-            let fault = match kind {
-                4 if node == damaged => Fault::Damage,
-                0 | 4 => Fault::Kill,
-                1 => Fault::Pause,
-                2 => Fault::Isolation,
-                3 => Fault::OneWayCut((node + random.usize(1..NODES)) % NODES),
-                _ => Fault::SlowLink(random.u64(50_000..1_000_000)),
+            let fault = match *kind {
+                Fault::Restart(Restart::PowerCut) if self.syncs => *kind,
+                Fault::Restart(Restart::PowerCut | Restart::Damage | Restart::NewAddress)
+                | Fault::Rollback
+                    if node != self.victim =>
+                {
+                    continue;
+                }
+                Fault::OneWayCut(_) => Fault::OneWayCut((node + random.usize(1..NODES)) % NODES),
+                Fault::SlowLink(_) if self.load == Load::Light => {
+                    Fault::SlowLink(random.u64(50_000..WORKING_LINK.end))
+                }
+                Fault::SlowLink(_) => Fault::SlowLink(random.u64(WORKING_LINK)),
+                Fault::SlowDisk(_) => Fault::SlowDisk(random.u64(500_000..5_000_000)),
+                Fault::HungDisk(_) => Fault::HungDisk(Duration::from_millis(end_ms)),
+                Fault::SlowCpu(_) => Fault::SlowCpu(Duration::from_micros(random.u64(50..2_000))),
+                other => other,
             };
             for (ms, begins) in [(start_ms, true), (end_ms, false)] {
-                changes.push(Change { at: Duration::from_millis(ms), node, fault, begins });
+                self.changes.push(Change { at: Duration::from_millis(ms), node, fault, begins });
             }
         }
     }
-
-    changes.sort_by_key(|change| std::cmp::Reverse(change.at));
-    changes
 }

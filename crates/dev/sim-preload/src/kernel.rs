@@ -71,19 +71,39 @@ pub(crate) fn poll(descriptors: &mut [libc::pollfd]) {
     unsafe { libc::poll(descriptors.as_mut_ptr(), descriptors.len() as libc::nfds_t, 0) };
 }
 
-/// Tells the simulator that the process waits from `now` until `deadline`, and returns the time at
-/// which it continues. Standard input is a socket to the simulator.
-pub(crate) fn idle(now: u64, deadline: u64) -> u64 {
-    let report = [now, deadline];
-    let mut resumed_at = 0_u64;
+/// How the machine behaves until the process next waits for the simulator. Times are in
+/// nanoseconds. `process.rs` in `gofka-node-sim` sends the fields in this order.
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+pub(crate) struct Conditions {
+    pub(crate) now: u64,
+    /// What each wait takes, so that no loop stops the time. Reading the clock takes none, because
+    /// the allocator reads it too, depending on sizes such as that of an inode number.
+    pub(crate) step_time: u64,
+    pub(crate) sync_time: u64,
+    pub(crate) byte_time: u64,
+    pub(crate) disk_hangs_until: u64,
+    /// The process gets this signal now, unless it is zero.
+    signal: u64,
+}
 
-    // SAFETY: the sizes are those of the two variables.
+/// Tells the simulator that the process waits from `now` until `deadline`, and returns when it
+/// continues. Standard input is a socket to the simulator.
+pub(crate) fn idle(now: u64, deadline: u64) -> Conditions {
+    let report = [now, deadline];
+    let mut conditions = Conditions::default();
+    let size = size_of::<Conditions>();
+
+    // SAFETY: the sizes are those of the two variables, for which any bytes are valid.
     unsafe {
         libc::write(0, report.as_ptr().cast(), size_of_val(&report));
-        if libc::read(0, (&raw mut resumed_at).cast(), size_of::<u64>()) != 8 {
+        if libc::read(0, (&raw mut conditions).cast(), size) != size as isize {
             // The simulator has ended.
             libc::_exit(1);
         }
+        if conditions.signal != 0 {
+            libc::raise(conditions.signal as c_int);
+        }
     }
-    resumed_at
+    conditions
 }

@@ -9,20 +9,18 @@ use std::ffi::c_int;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 
-use crate::kernel;
+use crate::kernel::{self, Conditions};
 use crate::settings::SETTINGS;
 
 /// A process that has run for this many nanoseconds lets the others catch up.
 const TIME_SLICE: u64 = 500_000;
-/// Each wait takes this long, so that no loop stops the time. Reading the clock takes none, because
-/// the allocator reads it too, depending on sizes such as that of an inode number.
-const STEP_TIME: u64 = 5_000;
 pub(crate) const NEVER: u64 = u64::MAX;
 
 static SCHEDULER: LazyLock<Mutex<Scheduler>> = LazyLock::new(|| {
     Mutex::new(Scheduler {
         now: SETTINGS.started_at,
-        resumed_at: SETTINGS.started_at,
+        // The first wait gets them from the simulator.
+        conditions: Conditions::default(),
         random: SETTINGS.seed,
         threads: vec![Thread::default()],
         current: 0,
@@ -32,7 +30,7 @@ static SCHEDULER: LazyLock<Mutex<Scheduler>> = LazyLock::new(|| {
 pub(crate) struct Scheduler {
     /// In nanoseconds since the simulation began.
     now: u64,
-    resumed_at: u64,
+    pub(crate) conditions: Conditions,
     random: u64,
     threads: Vec<Thread>,
     current: usize,
@@ -148,20 +146,22 @@ impl Scheduler {
 
     /// Sets `current` to a thread that can run, and waits for the simulator until there is one.
     fn choose(&mut self) {
-        self.now += STEP_TIME;
+        self.now += self.conditions.step_time;
         loop {
             self.end_due_waits();
 
             let is_ready = |index: &usize| self.threads[*index].waits_for.is_none();
             let ready: Vec<usize> = (0..self.threads.len()).filter(is_ready).collect();
-            if !ready.is_empty() && self.now - self.resumed_at < TIME_SLICE {
+            let has_time =
+                self.conditions.step_time > 0 && self.now - self.conditions.now < TIME_SLICE;
+            if !ready.is_empty() && has_time {
                 self.current = ready[self.random() as usize % ready.len()];
                 return;
             }
 
             let deadlines = self.threads.iter().map(|one| one.waits_for.map_or(0, |one| one.1));
-            self.now = kernel::idle(self.now, deadlines.min().unwrap_or(NEVER));
-            self.resumed_at = self.now;
+            self.conditions = kernel::idle(self.now, deadlines.min().unwrap_or(NEVER));
+            self.now = self.conditions.now;
         }
     }
 

@@ -11,6 +11,8 @@ pub(crate) struct Settings {
     pub(crate) host: Ipv4Addr,
     /// Begins the name of each socket, so that simulations can run side by side.
     pub(crate) network: String,
+    /// The file that lists the finished syncs.
+    pub(crate) syncs: String,
 }
 
 pub(crate) static SETTINGS: LazyLock<Settings> = LazyLock::new(|| Settings {
@@ -18,6 +20,7 @@ pub(crate) static SETTINGS: LazyLock<Settings> = LazyLock::new(|| Settings {
     started_at: variable("SIMULATION_NOW"),
     host: variable("SIMULATION_HOST"),
     network: variable("SIMULATION_NETWORK"),
+    syncs: variable("SIMULATION_SYNCS"),
 });
 
 fn variable<T: FromStr>(name: &str) -> T {

@@ -1,0 +1,198 @@
+//! Workers of a share group, which hold jobs for a while and accept them.
+//!
+//! **Invariant:** each acknowledged job is delivered, and never again after a confirmed accept.
+//! Without a fault, a worker keeps its locks.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+
+use anyhow::{Context, Result, ensure};
+use futures_util::future::try_join_all;
+use gofka_client::{Client, Target, group_id, text, topic};
+use kafka_protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use kafka_protocol::messages::share_acknowledge_request::{
+    AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
+};
+use kafka_protocol::messages::share_fetch_request::{FetchPartition, FetchTopic};
+use kafka_protocol::messages::{
+    IncrementalAlterConfigsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
+    ShareGroupHeartbeatRequest,
+};
+
+use super::cluster::{check, connect, create_topic, describe, leader};
+use super::waiting::{LoadTime, attempt, pause_up_to, retry};
+use super::writer::Writer;
+
+pub(super) const JOBS: &str = "jobs";
+const GROUP: &str = "workers";
+const WORKERS: usize = 2;
+const GROUP_RESOURCE: i8 = 32;
+const ACCEPT: i8 = 1;
+
+#[derive(Default)]
+struct History {
+    /// Known once the last job is written.
+    written: Option<BTreeSet<i64>>,
+    delivered: BTreeSet<i64>,
+    accepted: BTreeSet<i64>,
+}
+
+/// A member of the group, with a share session.
+struct Worker {
+    client: Client,
+    topic: MetadataResponseTopic,
+    id: String,
+    member_epoch: i32,
+    session_epoch: i32,
+}
+
+pub(super) async fn run(time: LoadTime, has_no_faults: bool) -> Result<usize> {
+    create_topic(JOBS, 1, &[("retention.ms", "-1")]).await;
+    retry("configure the queue", configure).await;
+    let history = RefCell::<History>::default();
+
+    let write = async {
+        let mut writer = Writer::new(JOBS, 0);
+        while !time.is_over() {
+            writer.write(b"", Some(b"job")).await?;
+            pause_up_to(500).await;
+        }
+
+        writer.write_last().await?;
+        history.borrow_mut().written = Some(writer.acknowledged.into_keys().collect());
+        anyhow::Ok(())
+    };
+    tokio::try_join!(write, try_join_all((0..WORKERS).map(|_| work(&history, has_no_faults))))?;
+
+    Ok(history.into_inner().accepted.len())
+}
+
+async fn configure() -> Result<()> {
+    let setting = AlterableConfig::default()
+        .with_name(text("share.auto.offset.reset"))
+        .with_value(Some(text("earliest")));
+    let group = AlterConfigsResource::default()
+        .with_resource_type(GROUP_RESOURCE)
+        .with_resource_name(text(GROUP))
+        .with_configs(vec![setting]);
+    let request = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
+
+    let response = connect().await?.any().send(1, &request).await?;
+    check(response.responses.first().context("the response has no group")?.error_code)
+}
+
+/// Runs until all jobs were delivered.
+async fn work(history: &RefCell<History>, has_no_faults: bool) -> Result<()> {
+    let is_done = || {
+        let history = history.borrow();
+        history.written.as_ref().is_some_and(|written| written.is_subset(&history.delivered))
+    };
+
+    while !is_done() {
+        let mut worker = retry("join the share group", Worker::join).await;
+        while !is_done() {
+            let accepted = history.borrow().accepted.clone();
+            let Ok(jobs) = attempt(worker.fetch()).await else { break };
+            ensure!(accepted.is_disjoint(&jobs), "one of the jobs {jobs:?} was accepted before");
+            history.borrow_mut().delivered.extend(&jobs);
+            pause_up_to(1_000).await;
+
+            match attempt(worker.accept(&jobs)).await {
+                Ok(()) => history.borrow_mut().accepted.extend(jobs),
+                Err(error) if has_no_faults => return Err(error.context("an accept has failed")),
+                Err(_) => break,
+            }
+        }
+        pause_up_to(400).await;
+    }
+    Ok(())
+}
+
+impl Worker {
+    async fn join() -> Result<Self> {
+        let mut client = connect().await?;
+        let topic = describe(&mut client, JOBS).await?;
+        let id = format!("{:021x}A", fastrand::u64(..));
+
+        let mut worker = Self { client, topic, id, member_epoch: 0, session_epoch: 0 };
+        worker.heartbeat().await?;
+        Ok(worker)
+    }
+
+    async fn heartbeat(&mut self) -> Result<()> {
+        let request = ShareGroupHeartbeatRequest::default()
+            .with_group_id(group_id(GROUP))
+            .with_member_id(text(&self.id))
+            .with_member_epoch(self.member_epoch)
+            .with_subscribed_topic_names(Some(vec![topic(JOBS)]));
+
+        let response =
+            self.client.send_once(Target::Group(GROUP), 1, &request, |_| Vec::new()).await?;
+        check(response.error_code)?;
+        self.member_epoch = response.member_epoch;
+        Ok(())
+    }
+
+    /// Returns the offsets of the jobs that it has acquired.
+    async fn fetch(&mut self) -> Result<BTreeSet<i64>> {
+        self.heartbeat().await?;
+        let wanted = FetchTopic::default()
+            .with_topic_id(self.topic.topic_id)
+            .with_partitions(vec![FetchPartition::default()]);
+        let request = ShareFetchRequest::default()
+            .with_group_id(Some(group_id(GROUP)))
+            .with_member_id(Some(text(&self.id)))
+            .with_share_session_epoch(self.session_epoch)
+            .with_max_wait_ms(500)
+            .with_min_bytes(1)
+            .with_max_records(5)
+            .with_batch_size(5)
+            .with_topics(vec![wanted]);
+
+        let response = leader(&mut self.client, &self.topic, 0).await?.send(1, &request).await?;
+        check(response.error_code)?;
+        self.session_epoch += 1;
+
+        let mut jobs = BTreeSet::new();
+        for partition in response.responses.iter().flat_map(|topic| &topic.partitions) {
+            check(partition.error_code)?;
+            for range in &partition.acquired_records {
+                jobs.extend(range.first_offset..=range.last_offset);
+            }
+        }
+        Ok(jobs)
+    }
+
+    async fn accept(&mut self, jobs: &BTreeSet<i64>) -> Result<()> {
+        if jobs.is_empty() {
+            return Ok(());
+        }
+
+        let batches = jobs.iter().map(|offset| {
+            AcknowledgementBatch::default()
+                .with_first_offset(*offset)
+                .with_last_offset(*offset)
+                .with_acknowledge_types(vec![ACCEPT])
+        });
+        let partition =
+            AcknowledgePartition::default().with_acknowledgement_batches(batches.collect());
+        let accepted = AcknowledgeTopic::default()
+            .with_topic_id(self.topic.topic_id)
+            .with_partitions(vec![partition]);
+        let request = ShareAcknowledgeRequest::default()
+            .with_group_id(Some(group_id(GROUP)))
+            .with_member_id(Some(text(&self.id)))
+            .with_share_session_epoch(self.session_epoch)
+            .with_topics(vec![accepted]);
+
+        let response = leader(&mut self.client, &self.topic, 0).await?.send(1, &request).await?;
+        check(response.error_code)?;
+        self.session_epoch += 1;
+
+        let result = response.responses.first().and_then(|topic| topic.partitions.first());
+        check(result.context("the response has no partition")?.error_code)
+    }
+}

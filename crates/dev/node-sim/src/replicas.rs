@@ -1,0 +1,48 @@
+//! Compares the files of the replicas after a run, because a client reads only from leaders.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use gofka_core::record;
+
+use crate::client::{ORDERS, PAYMENTS};
+use crate::files::{log_dir, sorted_entries};
+
+/// Fails unless these nodes have the same batches in the topics that keep all of their records.
+/// One may end earlier, because a write that the client has given up can arrive at any time.
+pub(crate) fn compare(nodes: &[usize]) -> Result<()> {
+    let mut first_replicas = BTreeMap::new();
+
+    for node in nodes {
+        for path in sorted_entries(Path::new(&log_dir(*node)))? {
+            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let Some((ORDERS | PAYMENTS, _)) = name.rsplit_once('-') else { continue };
+
+            let batches = batches(&path).with_context(|| path.display().to_string())?;
+            let first = first_replicas.entry(name).or_insert_with(|| batches.clone());
+            let same = first.iter().zip(&batches).take_while(|(one, two)| one == two).count();
+            let is_same = same > 0 && same == first.len().min(batches.len());
+            ensure!(is_same, "{} differs after {same} batches", path.display());
+        }
+    }
+
+    ensure!(!first_replicas.is_empty(), "no node has a replica");
+    Ok(())
+}
+
+/// The base offset and the checksum of each batch.
+fn batches(replica: &Path) -> Result<Vec<(i64, u32)>> {
+    let mut batches = Vec::new();
+    for path in sorted_entries(replica)? {
+        if path.extension().is_some_and(|extension| extension == "log") {
+            let bytes = fs::read(path)?;
+            if !bytes.is_empty() {
+                let found = record::split(bytes.into())?.into_iter();
+                batches.extend(found.map(|batch| (batch.header.base_offset.0, batch.header.crc)));
+            }
+        }
+    }
+    Ok(batches)
+}
