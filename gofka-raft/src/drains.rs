@@ -3,7 +3,7 @@
 //! The records that it has acknowledged with `acks=1` would otherwise be lost. `propose.rs` calls
 //! this for elections, reassignments and the balancer. A broker that starts a handover drains first.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -11,7 +11,7 @@ use gofka_core::ids::NodeId;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::image::{MetadataImage, PartitionId, PartitionImage};
+use crate::image::{MetadataImage, PartitionId};
 use crate::network::peers::PeerApi;
 use crate::node::Node;
 use crate::record::MetadataRecord;
@@ -53,45 +53,67 @@ impl Drains {
     }
 }
 
-/// Whether `request` may replace a leader that has not asked for that.
-pub(crate) fn may_replace_leaders(request: &Request, image: &MetadataImage) -> bool {
-    let leaves = |partition: &PartitionImage| {
-        partition.leader.is_some_and(|leader| partition.removing.contains(&leader))
-    };
+/// The drains for one request. It is decided again after them, and may then need more.
+#[derive(Default)]
+pub(crate) struct Drained {
+    asked: BTreeSet<(NodeId, PartitionId)>,
+    waited: Duration,
+}
 
-    match request {
-        Request::ElectLeaders(_)
-        | Request::AlterReassignments(_)
-        | Request::BalanceLeaders(_)
-        | Request::ChangeBalancer(_) => true,
-        // It can complete a reassignment.
-        Request::AlterIsr(_) => {
-            image.unsteady_topics().flat_map(|topic| &topic.partitions).any(leaves)
+/// The partitions that each leader has to drain.
+pub(crate) type Undrained = BTreeMap<NodeId, Vec<PartitionId>>;
+
+impl Drained {
+    /// The partitions whose leaders the `records` of `request` replace, and that are not asked yet.
+    pub(crate) fn take_missing(
+        &mut self,
+        request: &Request,
+        image: &MetadataImage,
+        records: &[MetadataRecord],
+    ) -> Undrained {
+        let mut missing = Undrained::new();
+        if !replaces_live_leaders(request) || self.waited >= DRAIN_TIMEOUT {
+            return missing;
         }
-        _ => false,
+
+        for record in records {
+            if let MetadataRecord::PartitionChange { topic, index, change } = record
+                && let Some(Some(next)) = change.leader
+                && let Some(now) = image.partition_by_id((*topic, *index))
+                && let Some(leader) = now.leader.filter(|leader| *leader != next)
+                && image.brokers.get(&leader).is_some_and(|broker| broker.coordinates_handovers())
+                && self.asked.insert((leader, (*topic, *index)))
+            {
+                missing.entry(leader).or_default().push((*topic, *index));
+            }
+        }
+        missing
+    }
+
+    pub(crate) async fn wait_for(&mut self, node: &Node, missing: Undrained) {
+        let began = node.now();
+        let asked = missing.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
+
+        let left = DRAIN_TIMEOUT.saturating_sub(self.waited);
+        if tokio::time::timeout(left, join_all(asked)).await.is_err() {
+            tracing::warn!(
+                "replacing a leader that has not responded, so records with acks=1 may be lost"
+            );
+        }
+        self.waited += node.now().since(began);
     }
 }
 
-/// Asks the leaders that `records` would replace, and waits for them.
-pub(crate) async fn ask_leaders(node: &Node, image: &MetadataImage, records: &[MetadataRecord]) {
-    let mut replaced: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
-    for record in records {
-        if let MetadataRecord::PartitionChange { topic, index, change } = record
-            && let Some(Some(next)) = change.leader
-            && let Some(leader) = image.partition_by_id((*topic, *index)).and_then(|now| now.leader)
-            && leader != next
-            && image.brokers.get(&leader).is_some_and(|broker| broker.coordinates_handovers())
-        {
-            replaced.entry(leader).or_default().push((*topic, *index));
-        }
-    }
-
-    let asked = replaced.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
-    if tokio::time::timeout(DRAIN_TIMEOUT, join_all(asked)).await.is_err() {
-        tracing::warn!(
-            "replacing a leader that has not responded, so records with acks=1 may be lost"
-        );
-    }
+/// AlterIsr can complete a reassignment.
+const fn replaces_live_leaders(request: &Request) -> bool {
+    matches!(
+        request,
+        Request::ElectLeaders(_)
+            | Request::AlterReassignments(_)
+            | Request::AlterIsr(_)
+            | Request::BalanceLeaders(_)
+            | Request::ChangeBalancer(_)
+    )
 }
 
 async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) {

@@ -17,7 +17,7 @@ use openraft::error::ClientWriteError;
 use tokio::sync::Mutex;
 
 use crate::decisions::{Decision, Environment};
-use crate::drains;
+use crate::drains::Drained;
 use crate::image::MetadataImage;
 use crate::long_work;
 use crate::network::Refusal;
@@ -171,12 +171,7 @@ impl Proposer {
             node.peers.contacts.heard(request.heartbeat.id, node.now());
         }
 
-        let image = node.image();
-        if drains::may_replace_leaders(request, &image) && node.leading_term().await.is_some() {
-            drains::ask_leaders(node, &image, &self.decide(request, &image).records).await;
-        }
-        drop(image);
-
+        let mut drained = Drained::default();
         let is_too_much = request.grows() && node.log.disk_space().is_short();
         loop {
             let term = node.leading_term().await.ok_or(NotDecided::NotLeader)?;
@@ -197,12 +192,18 @@ impl Proposer {
                     Latest::Unknown => self.latest_image().await.ok_or(NotDecided::NotLeader)?,
                 };
                 let Decision { records, answer } = self.decide(request, &image);
-                if records.is_empty() {
+                let undrained = drained.take_missing(request, &image, &records);
+                if records.is_empty() || !undrained.is_empty() {
                     let end = image.offset;
                     let is_certain = pending.in_flight == 0;
                     pending.latest =
                         if is_certain { Latest::Applied } else { Latest::Proposed(image) };
                     drop(pending);
+                    if !undrained.is_empty() {
+                        drained.wait_for(node, undrained).await;
+                        continue;
+                    }
+
                     let decided = if is_certain {
                         Some((answer, end))
                     } else {

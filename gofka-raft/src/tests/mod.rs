@@ -1,6 +1,7 @@
 //! Several members in one process, on a network of the test's own.
 
 mod dead_brokers;
+mod drains;
 mod full_disk;
 pub(crate) mod golden;
 mod messages;

@@ -1,0 +1,61 @@
+//! A leader drains a partition before the controller replaces it.
+
+use std::pin::pin;
+
+use futures_util::FutureExt;
+use gofka_core::ids::{NodeId, TopicPartition};
+
+use crate::decisions::testing::registration;
+use crate::request_types::FeatureRange;
+use crate::tests::net::Net;
+use crate::{
+    BrokerRegistration, ElectionKind, MemberRole, NewTopic, RECOVERY_FEATURE, RECOVERY_LEVEL_MAX,
+    Reassignment,
+};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_election_and_a_reassignment_wait_for_the_leader() {
+    let net = Net::default();
+    let nodes = net.of_three(MemberRole::Combined).await;
+    for node in &nodes {
+        let id = node.controller.node().0;
+        let mut broker = BrokerRegistration { unfenced: true, ..registration(id, 1) };
+        broker
+            .features
+            .insert(RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max: RECOVERY_LEVEL_MAX });
+        node.controller.register_broker(broker).await.unwrap();
+    }
+    let controller = &nodes[0].controller;
+    let topic =
+        NewTopic { name: "t".to_owned(), replication_factor: Some(3), ..NewTopic::default() };
+    controller.create_topics(vec![topic], false).await.remove(0).unwrap();
+
+    let partition = TopicPartition::new("t", 0);
+    let state = || controller.image().partition("t", partition.partition).unwrap().clone();
+    let reassign = |replicas: Vec<NodeId>| {
+        let wanted = Reassignment { partition: partition.clone(), replicas: Some(replicas) };
+        controller.alter_reassignments(vec![wanted], true).map(|result| drop(result.unwrap()))
+    };
+    let [first, second, third] = state().replicas[..] else { panic!("three replicas") };
+    reassign(vec![second, third, first]).await;
+
+    let elect = controller.elect_leaders(ElectionKind::Preferred, None);
+    let elect = elect.map(|result| drop(result.unwrap())).boxed();
+    for (old, new, change) in
+        [(first, second, elect), (second, third, reassign(vec![third]).boxed())]
+    {
+        let leader = nodes.iter().find(|node| node.controller.node() == old).unwrap();
+        let mut requests = leader.controller.handovers().drain_requests();
+
+        let mut change = pin!(change);
+        let request = tokio::select! {
+            request = requests.recv() => request.unwrap(),
+            () = &mut change => panic!("the leader was not asked"),
+        };
+        assert_eq!((request.partitions.len(), state().leader), (1, Some(old)));
+
+        drop(request);
+        change.await;
+        assert_eq!(state().leader, Some(new));
+    }
+}
