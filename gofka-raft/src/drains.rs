@@ -1,15 +1,14 @@
 //! Has a live leader drain its partitions before the controller gives them to another broker.
 //!
 //! The records that it has acknowledged with `acks=1` would otherwise be lost. `propose.rs` calls
-//! this for elections, reassignments and the balancer. A broker that starts a handover drains first.
+//! this for elections, reassignments and the balancer.
+//! A broker that starts a handover has drained before.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use gofka_core::ids::NodeId;
-use parking_lot::Mutex;
-use tokio::sync::{mpsc, oneshot};
 
 use crate::image::{MetadataImage, PartitionId};
 use crate::network::peers::PeerApi;
@@ -19,39 +18,6 @@ use crate::requests::Request;
 
 /// The controller waits this long for the leaders. It leaves time for the request itself.
 pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
-const QUEUED_MAX: usize = 64;
-
-/// The partitions that this broker should drain.
-#[derive(Debug)]
-pub struct DrainRequest {
-    pub partitions: Vec<PartitionId>,
-    /// The controller proceeds when this is dropped.
-    pub done: oneshot::Sender<()>,
-}
-
-/// Passes the requests to this node's broker, once that runs.
-#[derive(Debug, Default)]
-pub(crate) struct Drains {
-    broker: Mutex<Option<mpsc::Sender<DrainRequest>>>,
-}
-
-impl Drains {
-    pub(crate) fn subscribe(&self) -> mpsc::Receiver<DrainRequest> {
-        let (sender, receiver) = mpsc::channel(QUEUED_MAX);
-        *self.broker.lock() = Some(sender);
-        receiver
-    }
-
-    /// Returns when the broker has drained `partitions`, or has given up.
-    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) {
-        let Some(broker) = self.broker.lock().clone() else { return };
-        let (done, is_done) = oneshot::channel();
-
-        if broker.send(DrainRequest { partitions, done }).await.is_ok() {
-            let _ = is_done.await;
-        }
-    }
-}
 
 /// The drains for one request. It is decided again after them, and may then need more.
 #[derive(Default)]

@@ -14,7 +14,7 @@ use gofka_core::time::{MonotonicMs, Now};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
 
-use crate::drains::{DrainRequest, Drains};
+use crate::drain_requests::{DrainRequest, DrainRequests};
 use crate::image::BrokerImage;
 use crate::network::peers::PeerApi;
 use crate::node::Node;
@@ -45,7 +45,7 @@ pub struct Handovers {
     state: Mutex<State>,
     noted: Notify,
     leader_return: Notify,
-    pub(crate) drains: Drains,
+    pub(crate) drains: DrainRequests,
     /// Since [`State::counted_since`].
     replicated_bytes: AtomicU64,
 }
@@ -82,7 +82,7 @@ impl Handovers {
             state: Mutex::new(state),
             noted: Notify::new(),
             leader_return: Notify::new(),
-            drains: Drains::default(),
+            drains: DrainRequests::default(),
             replicated_bytes: AtomicU64::new(0),
         }
     }

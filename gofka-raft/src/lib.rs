@@ -8,6 +8,7 @@
 pub mod balancer;
 mod controller;
 pub mod decisions;
+mod drain_requests;
 mod drains;
 mod election;
 mod handovers;
@@ -42,7 +43,8 @@ pub use decisions::{
     RECOVERY_FEATURE, RECOVERY_LEVEL_MAX, SECURITY_FEATURE, SHARE_FEATURE, STREAMS_FEATURE,
     began_to_sync, list_reassignments,
 };
-pub use drains::{DRAIN_TIMEOUT, DrainRequest};
+pub use drain_requests::DrainRequest;
+pub use drains::DRAIN_TIMEOUT;
 pub use handovers::{Handovers, Symptom};
 pub use image::{
     BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MIRROR_LEVEL_MAX,

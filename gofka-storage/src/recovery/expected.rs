@@ -193,7 +193,8 @@ impl FoundFiles<'_> {
             }
 
             let problem = "has other records than this partition has there, so the segment counts \
-                           as missing. It may be another partition's, or older than an accepted loss";
+                           as missing. It may be another partition's, or from before an \
+                           accepted loss";
             set_aside(self.place, &segment, problem)?;
             self.segments.remove(index);
             if is_last {

@@ -42,7 +42,7 @@ impl Programs {
     }
 }
 
-/// How quick the CPU and the disk of a host are. `kernel.rs` in `gofka-sim-preload` has the details.
+/// How quick a host's CPU and disk are. `kernel.rs` in `gofka-sim-preload` has the details.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Speed {
     pub(crate) step_time: Duration,

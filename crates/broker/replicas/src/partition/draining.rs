@@ -24,8 +24,8 @@ impl Draining {
         Self { partition, acknowledged_end }
     }
 
-    /// Drains `partitions`, and waits for at most `limit` until all drains are complete. It gives up
-    /// earlier if the followers take nothing for [`STALL_MAX`].
+    /// Drains `partitions`, and waits for at most `limit` until all drains are complete. It gives
+    /// up earlier if the followers take nothing for [`STALL_MAX`].
     pub async fn all(partitions: Vec<Arc<Partition>>, limit: Duration) -> Vec<Self> {
         let drains: Vec<Self> = partitions.into_iter().map(Self::begin).collect();
         let mut pending: Vec<&Self> = drains.iter().collect();

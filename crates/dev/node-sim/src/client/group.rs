@@ -1,6 +1,7 @@
 //! Members of a consumer group that join, commit offsets and leave.
 //!
-//! **Invariant:** no partition has two owners within their sessions, and no confirmed commit is lost.
+//! **Invariant:** no partition has two owners within their sessions, and no confirmed commit is
+//! lost.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
