@@ -39,6 +39,7 @@ impl Log {
         let before = RecoveryInput {
             clean: false,
             is_checkpointed: true,
+            lacks_recovery_points: false,
             knows_new_segments: true,
             keeps_page_cache: true,
             is_open: true,

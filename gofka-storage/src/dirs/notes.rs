@@ -95,6 +95,7 @@ impl Notes {
         RecoveryInput {
             clean: self.clean,
             is_checkpointed: point.is_some(),
+            lacks_recovery_points: self.recovery_points.is_none(),
             knows_new_segments: dir.knows_new_segments(),
             keeps_page_cache: dir.keeps_page_cache,
             expects_manifest: dir.was_loaded,

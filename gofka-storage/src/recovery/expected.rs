@@ -358,8 +358,23 @@ impl FoundFiles<'_> {
             return None;
         }
 
+        let may_all_be_listed =
+            before.clean || before.lacks_recovery_points || self.has(names::MANIFEST);
         let mut ends = self.segments.iter().skip(1).map(|segment| segment.base);
-        ends.rfind(|end| before.clean || *end < before.recovery_point)
+        ends.rfind(|end| may_all_be_listed || *end < before.recovery_point)
+    }
+
+    /// For a log that has lost its manifest, and with it the checksums of the indexes of aborted
+    /// transactions. Each of them is rebuilt before its first use.
+    pub(super) fn distrust_aborted_indexes(&self, before: &RecoveryInput) {
+        let has_index =
+            |segment: &Arc<Segment>| self.has(&names::file(segment.base, names::TXN_INDEX));
+        let needs_manifest = self.segments.len() > 1 || self.segments.iter().any(has_index);
+        let was_synced = before.recovery_point > Offset::ZERO || before.lacks_recovery_points;
+
+        if before.expects_manifest && (self.has(names::MANIFEST) || needs_manifest && was_synced) {
+            self.segments.iter().for_each(|segment| segment.txns.invalidate());
+        }
     }
 
     /// Notes the segments without an index of aborted transactions, unless all their indexes were

@@ -13,6 +13,8 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) clean: bool,
     /// The stored recovery points have it.
     pub(crate) is_checkpointed: bool,
+    /// Their file is missing or corrupt.
+    pub(crate) lacks_recovery_points: bool,
     /// It is open and has just written its manifest, so its file of leader epochs may be older.
     pub(crate) is_open: bool,
     /// The last process in its directory wrote manifests.
@@ -51,6 +53,7 @@ impl RecoveryInput<'_> {
     pub(crate) const UNKNOWN: Self = Self {
         clean: false,
         is_checkpointed: false,
+        lacks_recovery_points: false,
         is_open: false,
         expects_manifest: false,
         recovery_point: Offset::ZERO,

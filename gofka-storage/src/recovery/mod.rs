@@ -108,6 +108,7 @@ pub(crate) fn load_files(
         found.apply(manifest, before.start)?;
         manifest.apply_spans(found.segments);
     } else {
+        found.distrust_aborted_indexes(&before);
         found.apply_list(&before)?;
         if before.clean {
             found.apply_indexes(before.start)?;

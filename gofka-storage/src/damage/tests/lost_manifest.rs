@@ -9,6 +9,12 @@ fn with_segments(config: TopicConfig) -> Replica {
     foreign::with_records(config, "v", 35)
 }
 
+/// The next start then knows that this process has written manifests.
+fn registered(replica: Replica) -> Replica {
+    replica.dirs.note_registration(1).unwrap();
+    replica
+}
+
 /// Removes the manifest, and every file whose name begins with one of these offsets.
 fn remove_with_manifest(home: &Home, offsets: Range<i64>) {
     for name in home.files() {
@@ -97,5 +103,42 @@ fn segments_that_were_deleted_after_the_last_checkpoint_are_not_missed() {
         let replica = Replica::open(home);
         assert_eq!(replica.log.log_start_offset(), Offset(20));
         assert_eq!(replica.verify(), []);
+    }
+}
+
+#[test]
+fn a_gap_is_not_trusted_if_the_recovery_points_and_the_list_are_lost_too() {
+    for config in [config(), compacted()] {
+        let home = registered(with_segments(config)).kill();
+        remove_with_manifest(&home, 10..20);
+        for name in [names::SEGMENT_LIST, names::RECOVERY_POINTS] {
+            fs::remove_file(home.root.path().join(name)).unwrap();
+        }
+
+        assert_eq!(Replica::open(home).log.unverified_end(), Some(Offset(30)));
+    }
+}
+
+#[test]
+fn a_wrong_or_missing_index_revives_no_aborted_record() {
+    let expected = Replica::filled().committed().unwrap();
+    let flip_producer = |path: &Path| {
+        let mut bytes = fs::read(path).unwrap();
+        bytes[5] ^= 1;
+        fs::write(path, bytes)
+    };
+    let harms: [&dyn Fn(&Path) -> std::io::Result<()>; 2] =
+        [&flip_producer, &|path| fs::remove_file(path)];
+
+    for end in [Replica::stop, Replica::kill] {
+        for harm in harms {
+            let home = end(registered(Replica::filled()));
+            remove_with_manifest(&home, 0..0);
+            harm(&segments(&home)[0].1.with_extension(names::TXN_INDEX)).unwrap();
+
+            let replica = Replica::open(Replica::open(home).stop());
+            assert_eq!(replica.committed().unwrap(), expected);
+            assert_eq!(Replica::open(replica.stop()).committed().unwrap(), expected);
+        }
     }
 }
