@@ -11,8 +11,8 @@ const QUEUED_MAX: usize = 64;
 #[derive(Debug)]
 pub struct DrainRequest {
     pub partitions: Vec<PartitionId>,
-    /// The controller proceeds when this is dropped.
-    pub done: oneshot::Sender<()>,
+    /// Gets whether the followers have the acknowledged records of all of them.
+    pub done: oneshot::Sender<bool>,
 }
 
 /// Has no receiver until the broker runs.
@@ -28,13 +28,13 @@ impl DrainRequests {
         receiver
     }
 
-    /// Returns when the broker has drained `partitions`, or has given up.
-    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) {
-        let Some(broker) = self.broker.lock().clone() else { return };
+    /// Returns false if the broker still leads, and has records that its followers lack.
+    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) -> bool {
+        let Some(broker) = self.broker.lock().clone() else { return true };
         let (done, is_done) = oneshot::channel();
 
-        if broker.send(DrainRequest { partitions, done }).await.is_ok() {
-            let _ = is_done.await;
-        }
+        // A broker that stops drops the request.
+        let _ = broker.send(DrainRequest { partitions, done }).await;
+        is_done.await.unwrap_or(true)
     }
 }

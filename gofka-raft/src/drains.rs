@@ -7,7 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::try_join_all;
+use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 
 use crate::image::{MetadataImage, PartitionId};
@@ -56,17 +57,25 @@ impl Drained {
         missing
     }
 
-    pub(crate) async fn wait_for(&mut self, node: &Node, missing: Undrained) {
+    /// Fails if a leader says that its followers still lack records. It then keeps its partitions.
+    pub(crate) async fn wait_for(
+        &mut self,
+        node: &Node,
+        missing: Undrained,
+    ) -> Result<(), ApiError> {
         let began = node.now();
         let asked = missing.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
 
         let left = DRAIN_TIMEOUT.saturating_sub(self.waited);
-        if tokio::time::timeout(left, join_all(asked)).await.is_err() {
-            tracing::warn!(
+        match tokio::time::timeout(left, try_join_all(asked)).await {
+            Ok(result) => drop(result?),
+            Err(_) => tracing::warn!(
                 "replacing a leader that has not responded, so records with acks=1 may be lost"
-            );
+            ),
         }
+
         self.waited += node.now().since(began);
+        Ok(())
     }
 }
 
@@ -82,14 +91,29 @@ const fn replaces_live_leaders(request: &Request) -> bool {
     )
 }
 
-async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) {
+async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Result<(), ApiError> {
+    if may_replace(node, leader, partitions).await {
+        return Ok(());
+    }
+
+    let why = format!(
+        "No leader was changed, because the followers of node {leader} still lack records that \
+         were written with acks=1. Try again when they have caught up."
+    );
+    Err(ApiError::new(ErrorCode::OperationNotAttempted, why))
+}
+
+/// A leader that cannot be reached may have failed, and must be replaceable.
+async fn may_replace(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> bool {
     if leader == node.id {
         return node.handovers.drains.drain(partitions).await;
     }
-    let Some(member) = node.member(leader) else { return };
+    let Some(member) = node.member(leader) else { return true };
 
     let call = node.peers.call(leader, &member, PeerApi::Drain, &partitions, DRAIN_TIMEOUT);
-    if !matches!(call.await, Ok(Ok(()))) {
+    let Ok(Ok(is_drained)) = call.await else {
         tracing::debug!(%leader, "the leader has not confirmed that it has drained its partitions");
-    }
+        return true;
+    };
+    is_drained
 }

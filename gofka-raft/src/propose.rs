@@ -200,7 +200,7 @@ impl Proposer {
                         if is_certain { Latest::Applied } else { Latest::Proposed(image) };
                     drop(pending);
                     if !undrained.is_empty() {
-                        drained.wait_for(node, undrained).await;
+                        drained.wait_for(node, undrained).await.map_err(NotDecided::Refused)?;
                         continue;
                     }
 

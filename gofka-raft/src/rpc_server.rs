@@ -322,10 +322,7 @@ impl Services {
                 answer(&self.open::<()>(body).map(|_| node.handovers.request_leader_return()))
             }
             PeerApi::Drain => match self.open(body) {
-                Ok((_, partitions)) => {
-                    node.handovers.drains.drain(partitions).await;
-                    answer(&Ok(()))
-                }
+                Ok((_, partitions)) => answer(&Ok(node.handovers.drains.drain(partitions).await)),
                 Err(refusal) => answer::<()>(&Err(refusal)),
             },
             PeerApi::Greet => {

@@ -3,6 +3,7 @@
 use std::pin::pin;
 
 use futures_util::FutureExt;
+use gofka_core::error::ErrorCode;
 use gofka_core::ids::{NodeId, TopicPartition};
 
 use crate::decisions::testing::registration;
@@ -39,6 +40,14 @@ async fn an_election_and_a_reassignment_wait_for_the_leader() {
     let [first, second, third] = state().replicas[..] else { panic!("three replicas") };
     reassign(vec![second, third, first]).await;
 
+    let leader = nodes.iter().find(|node| node.controller.node() == first).unwrap();
+    let mut requests = leader.controller.handovers().drain_requests();
+    let refuse = async { requests.recv().await.unwrap().done.send(false).unwrap() };
+    let (refused, ()) =
+        tokio::join!(controller.elect_leaders(ElectionKind::Preferred, None), refuse);
+    assert_eq!(refused.unwrap_err().code, ErrorCode::OperationNotAttempted);
+    assert_eq!(state().leader, Some(first));
+
     let elect = controller.elect_leaders(ElectionKind::Preferred, None);
     let elect = elect.map(|result| drop(result.unwrap())).boxed();
     for (old, new, change) in
@@ -54,7 +63,7 @@ async fn an_election_and_a_reassignment_wait_for_the_leader() {
         };
         assert_eq!((request.partitions.len(), state().leader), (1, Some(old)));
 
-        drop(request);
+        request.done.send(true).unwrap();
         change.await;
         assert_eq!(state().leader, Some(new));
     }

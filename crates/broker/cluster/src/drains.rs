@@ -38,8 +38,9 @@ async fn serve(request: DrainRequest, partitions: &Partitions) {
     }
 
     let handed_over = async {
-        let mut drains = drain_or_warn(led, DRAIN_TIMEOUT.saturating_sub(MARGIN)).await;
-        drop(request.done);
+        let mut drains = Draining::all(led, DRAIN_TIMEOUT.saturating_sub(MARGIN)).await;
+        // The controller may have given up.
+        let _ = request.done.send(!drains.iter().any(Draining::is_pending));
 
         let mut images = partitions.applied();
         loop {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gofka_core::ids::Offset;
+use gofka_core::replica::Leader;
 use gofka_node::clock::timer_now;
 
 use super::replica::Partition;
@@ -60,7 +61,11 @@ impl Draining {
     /// Whether all in-sync replicas have the acknowledged records.
     pub fn is_complete(&self) -> bool {
         let end = self.acknowledged_end.min(self.partition.log().log_end_offset());
+
+        // Below `min.insync.replicas`, the high watermark does not move.
+        let followers_have = |leader: &Leader| leader.kept_by_followers(end) == end;
         end <= self.partition.high_watermark()
+            || self.partition.ask_leader(followers_have) == Some(true)
     }
 }
 
