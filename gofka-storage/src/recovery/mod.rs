@@ -94,6 +94,7 @@ pub(crate) fn load_files(
     }
 
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
+    let sealed_end = manifest.as_ref().map(|manifest| manifest.outline.sealed_end);
     let manifest = found.unless_outdated(manifest, &before);
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
@@ -148,6 +149,10 @@ pub(crate) fn load_files(
         epochs: RecoveredEpochs::default(),
         end: before.start,
     };
+    if let Some(sealed_end) = sealed_end.filter(|_| manifest.is_none() && before.expects_manifest) {
+        // They may have been derived across damage, which only the newer manifest knew of.
+        recovery.remove_snapshots(|offset| offset > sealed_end)?;
+    }
     recovery.run(&before, manifest.as_ref())?;
     if has_replaced_end {
         // One damaged offset stands for the lost records, which may have included markers.

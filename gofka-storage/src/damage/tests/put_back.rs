@@ -101,3 +101,30 @@ fn an_older_directory_that_replaces_newer_records_counts_as_damage() {
     fs::rename(saved.log_dir(), home.log_dir()).unwrap();
     assert_eq!(Replica::open(home).log.lost_end(), Some(Offset(5)));
 }
+
+#[test]
+fn a_whole_directory_that_is_copied_back_keeps_its_transaction_open_or_aborted() {
+    for end in [Replica::stop, Replica::kill] {
+        for is_aborted in [false, true] {
+            let replica = Replica::filled();
+            replica.dirs.note_registration(1).unwrap();
+            append(&replica.log, &in_transaction(8, 0));
+            let home = replica.stop();
+            let saved = copy_of(&home);
+            fs::remove_dir_all(home.log_dir()).unwrap();
+
+            let replica = Replica::open(home);
+            replica.dirs.note_registration(2).unwrap();
+            replica.log.skip_lost_end().unwrap();
+            append(&replica.log, &if is_aborted { marker(8, false) } else { batch("new", 1) });
+            assert_eq!(replica.log.log_end_offset(), Offset(54));
+            let home = end(replica);
+            for name in saved.files() {
+                fs::copy(saved.log_dir().join(&name), home.log_dir().join(&name)).unwrap();
+            }
+
+            let committed = Replica::open(home).committed().unwrap();
+            assert_eq!(committed, Replica::filled().committed().unwrap());
+        }
+    }
+}
