@@ -100,6 +100,7 @@ async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Resul
         "No leader was changed, because the followers of node {leader} still lack records that \
          were written with acks=1. Try again when they have caught up."
     );
+    tracing::info!("{why}");
     Err(ApiError::new(ErrorCode::OperationNotAttempted, why))
 }
 
