@@ -21,6 +21,28 @@ pub(crate) fn syncs_path(host: usize) -> String {
     format!("{DIRECTORY}/{host}.syncs")
 }
 
+pub(crate) fn output_path(host: usize) -> String {
+    format!("{DIRECTORY}/{host}.log")
+}
+
+/// What the processes of `host` have printed.
+pub(crate) fn output(host: usize) -> String {
+    fs::read_to_string(output_path(host)).unwrap_or_default()
+}
+
+fn bucket() -> PathBuf {
+    Path::new(DIRECTORY).join("bucket")
+}
+
+pub(crate) fn bucket_url() -> String {
+    format!("file://{}", bucket().display())
+}
+
+pub(crate) fn has_backup() -> Result<bool> {
+    let objects = if bucket().exists() { files_below(&bucket())? } else { Vec::new() };
+    Ok(objects.iter().any(|object| object.extension().is_some_and(|kind| kind == "backup")))
+}
+
 fn copy_path(node: usize) -> String {
     format!("{DIRECTORY}/copy-{node}")
 }

@@ -10,6 +10,7 @@ mod damage;
 mod files;
 mod links;
 mod machine;
+mod mutations;
 mod network;
 mod process;
 mod replicas;
@@ -33,6 +34,9 @@ struct Arguments {
     /// The seeds, as in 1..1000; the last number is left out
     #[arg(long, default_value = "0..100", value_parser = parse_range)]
     seeds: Range<u64>,
+    /// Run only the seeds with this load, workload or fault, such as Damage; can be repeated
+    #[arg(long, value_name = "NAME")]
+    with: Vec<String>,
     /// The gofka binary [default: the one beside this program]
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
@@ -42,6 +46,10 @@ struct Arguments {
     /// Print every event and the logs of all processes
     #[arg(long)]
     trace: bool,
+    /// Build a binary with the bugs of mutations.toml, and print the first seed that finds each of
+    /// them, or of those that are named
+    #[arg(long, value_name = "NAME", num_args = 0..)]
+    mutations: Option<Vec<String>>,
     /// Be the client of this seed
     #[arg(long, hide = true)]
     client: Option<u64>,
@@ -71,9 +79,18 @@ pub fn run() -> Result<ExitCode> {
     }
 
     machine::isolate()?;
+    if let Some(names) = &arguments.mutations {
+        let binary = arguments.binary.map_or_else(mutations::build, Ok)?;
+        let missed = mutations::find(names, &arguments.seeds, &Programs::find(Some(&binary))?)?;
+        return Ok(if missed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+    }
+
     let programs = Programs::find(arguments.binary.as_deref())?;
+    let seeds: Vec<u64> = Scenario::seeds_with(arguments.seeds.clone(), &arguments.with).collect();
+    ensure!(!seeds.is_empty(), "no seed matches: `scenario.rs` has the names for --with");
+
     let mut failed = 0;
-    for seed in arguments.seeds.clone() {
+    for &seed in &seeds {
         match run_seed(seed, &programs, &arguments) {
             Ok(summary) => println!("seed {seed}: {summary}"),
             Err(error) => {
@@ -83,6 +100,6 @@ pub fn run() -> Result<ExitCode> {
         }
     }
 
-    println!("{} seeds, of which {failed} failed", arguments.seeds.count());
+    println!("{} seeds, of which {failed} failed", seeds.len());
     Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

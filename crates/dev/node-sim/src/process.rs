@@ -12,13 +12,18 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use rustix::process::Signal;
 
+use crate::mutations;
+
 /// In real time. Only a wait that `gofka-sim-preload` does not replace takes this long.
 const HANG: Duration = Duration::from_secs(60);
 
+#[derive(Clone)]
 pub(crate) struct Programs {
     pub(crate) node: PathBuf,
     pub(crate) client: PathBuf,
-    preload: PathBuf,
+    pub(crate) preload: PathBuf,
+    /// The mutation that is on, if `node` has them.
+    pub(crate) mutation: Option<String>,
 }
 
 impl Programs {
@@ -30,13 +35,14 @@ impl Programs {
         for file in [&node, &preload] {
             ensure!(file.exists(), "{} is missing: use `cargo xtask node-sim`", file.display());
         }
-        Ok(Self { node, client, preload })
+        Ok(Self { node, client, preload, mutation: None })
     }
 
     /// The command for `program`, which writes its output to `log`.
     pub(crate) fn command(&self, program: &Path, log: File) -> Result<Command> {
         let mut command = Command::new(program);
         command.env_clear().env("LD_PRELOAD", &self.preload).env("TOKIO_WORKER_THREADS", "2");
+        command.envs(self.mutation.iter().map(|name| (mutations::VARIABLE, name)));
         command.stdout(log.try_clone()?).stderr(log);
         Ok(command)
     }

@@ -39,7 +39,13 @@ pub(crate) enum Load {
 /// What the client does besides writing records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Workload {
+    Consumers,
+    Topics,
+    Schemas,
+    Tiering,
     Transactions,
+    /// Of the transactions.
+    Backups,
     Group,
     Queue,
     Compaction,
@@ -60,6 +66,8 @@ pub(crate) enum Fault {
     Isolation,
     /// Its bytes do not reach this node.
     OneWayCut(usize),
+    /// One in so many packets to it is many seconds late, and holds up only its own connection.
+    LateBytes(u32),
     /// The other nodes reach it with this many bytes per second.
     SlowLink(u64),
     /// Its disk writes this many bytes per second.
@@ -77,7 +85,7 @@ pub(crate) enum Restart {
     /// The page cache stays.
     Kill,
     PowerCut,
-    /// A kill, after which one of its files is damaged.
+    /// A kill, after which some of its files are damaged.
     Damage,
     /// A kill, after which it has another IP address.
     NewAddress,
@@ -92,8 +100,13 @@ pub(crate) struct Change {
     pub(crate) begins: bool,
 }
 
-const WORKLOADS: [Workload; 7] = [
+const WORKLOADS: [Workload; 12] = [
+    Workload::Consumers,
+    Workload::Topics,
+    Workload::Schemas,
+    Workload::Tiering,
     Workload::Transactions,
+    Workload::Backups,
     Workload::Group,
     Workload::Queue,
     Workload::Compaction,
@@ -105,7 +118,7 @@ const WORKLOADS: [Workload; 7] = [
 /// [`Scenario::add_faults`] chooses the numbers.
 const SLOWDOWNS: [Fault; 3] =
     [Fault::SlowLink(0), Fault::SlowDisk(0), Fault::SlowCpu(Duration::ZERO)];
-const FAILURES: [Fault; 10] = [
+const FAILURES: [Fault; 11] = [
     Fault::Restart(Restart::Stop),
     Fault::Restart(Restart::Kill),
     Fault::Restart(Restart::PowerCut),
@@ -115,6 +128,7 @@ const FAILURES: [Fault; 10] = [
     Fault::Pause,
     Fault::Isolation,
     Fault::OneWayCut(0),
+    Fault::LateBytes(0),
     Fault::HungDisk(Duration::ZERO),
 ];
 
@@ -137,7 +151,11 @@ impl Scenario {
 
         let kinds = match load {
             Load::Light => {
-                scenario.workloads = WORKLOADS.into_iter().filter(|_| random.bool()).collect();
+                let chosen = WORKLOADS.into_iter().filter(|_| random.u8(..5) < 2);
+                scenario.workloads = chosen.collect();
+                if scenario.has(Workload::Backups) && !scenario.has(Workload::Transactions) {
+                    scenario.workloads.retain(|workload| *workload != Workload::Backups);
+                }
                 // TCP repeats the bytes of a long cut long after its end.
                 scenario.load_time += Duration::from_secs(random.u64(..20));
                 let odds = random.u8(2..8);
@@ -156,6 +174,23 @@ impl Scenario {
 
         scenario.changes.sort_by_key(|change| std::cmp::Reverse(change.at));
         scenario
+    }
+
+    pub(crate) fn has(&self, workload: Workload) -> bool {
+        self.workloads.contains(&workload)
+    }
+
+    /// The seeds that have all of these loads, workloads and faults.
+    pub(crate) fn seeds_with(seeds: Range<u64>, names: &[String]) -> impl Iterator<Item = u64> {
+        seeds.filter(|seed| Self::new(*seed).has_all(names))
+    }
+
+    fn has_all(&self, names: &[String]) -> bool {
+        let faults: Vec<Fault> = self.changes.iter().map(|change| change.fault).collect();
+        let text = format!("{:?} {:?} {faults:?}", self.load, self.workloads);
+
+        let has = |name| text.split(|letter: char| !letter.is_alphabetic()).any(|it| it == name);
+        names.iter().all(has)
     }
 
     fn add_faults(&mut self, node: usize, kinds: &[Fault], random: &mut Rng) {
@@ -177,6 +212,7 @@ impl Scenario {
                     continue;
                 }
                 Fault::OneWayCut(_) => Fault::OneWayCut((node + random.usize(1..NODES)) % NODES),
+                Fault::LateBytes(_) => Fault::LateBytes(random.u32(5..50)),
                 Fault::SlowLink(_) if self.load == Load::Light => {
                     Fault::SlowLink(random.u64(50_000..WORKING_LINK.end))
                 }

@@ -9,7 +9,27 @@ use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{CreateTopicsRequest, ElectLeadersRequest, OffsetFetchRequest};
 
 use super::waiting::{LoadTime, retry};
-use crate::links::{NODES, nodes_at};
+use crate::links::{NODES, RESTORED, address_of, nodes_at};
+
+#[derive(Clone, Copy)]
+pub(super) enum Cluster {
+    Original,
+    /// The single node that was restored from a backup.
+    Restored,
+}
+
+impl Cluster {
+    pub(super) async fn connect(self) -> Result<Client> {
+        match self {
+            Self::Original => connect().await,
+            Self::Restored => connect_to(RESTORED).await,
+        }
+    }
+}
+
+pub(super) async fn connect_to(host: usize) -> Result<Client> {
+    Ok(Client::connect(Config::new(&format!("{}:9092", address_of(host, 0)))).await?)
+}
 
 /// Connects to a random node, so that no fault keeps the client away for long.
 pub(super) async fn connect() -> Result<Client> {
@@ -104,7 +124,7 @@ pub(super) async fn settle(time: LoadTime) {
 }
 
 /// Waits for open transactions. Returns -1 if the group has no offset.
-pub(super) async fn committed_offset(group: &str, name: &str, index: i32) -> i64 {
+pub(super) async fn committed_offset(cluster: Cluster, group: &str, name: &str, index: i32) -> i64 {
     let wanted = OffsetFetchRequestTopic::default()
         .with_name(topic(name))
         .with_partition_indexes(vec![index]);
@@ -114,7 +134,7 @@ pub(super) async fn committed_offset(group: &str, name: &str, index: i32) -> i64
         .with_require_stable(true);
 
     retry("fetch a committed offset", async || {
-        let mut client = connect().await?;
+        let mut client = cluster.connect().await?;
         let response = client.send_once(Target::Group(group), 7, &request, |_| Vec::new()).await?;
         check(response.error_code)?;
 

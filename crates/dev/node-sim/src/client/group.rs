@@ -18,7 +18,9 @@ use kafka_protocol::messages::offset_commit_request::{
 use kafka_protocol::messages::{ConsumerGroupHeartbeatRequest, OffsetCommitRequest};
 use tokio::time::Instant;
 
-use super::cluster::{check, code_of, committed_offset, create_topic, settle, with_client};
+use super::cluster::{
+    Cluster, check, code_of, committed_offset, create_topic, settle, with_client,
+};
 use super::waiting::{LoadTime, attempt, now, pause_up_to};
 
 const CLICKS: &str = "clicks";
@@ -65,7 +67,7 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
 
     let history: History = history.into_inner();
     for (index, confirmed) in history.confirmed {
-        let found = committed_offset(GROUP, CLICKS, index).await;
+        let found = committed_offset(Cluster::Original, GROUP, CLICKS, index).await;
         let is_right = found == confirmed || history.unconfirmed.contains(&(index, found));
         ensure!(
             is_right,

@@ -5,12 +5,16 @@
 
 mod cluster;
 mod compaction;
+mod consumers;
 mod group;
 mod operator;
 mod orders;
 mod queue;
 mod reader;
 mod retention;
+mod schemas;
+mod tiering;
+mod topics;
 mod transactions;
 mod waiting;
 mod writer;
@@ -42,7 +46,12 @@ pub(crate) fn run(scenario: &Scenario) -> Result<()> {
 /// Returns the number of operations that the cluster has confirmed.
 async fn run_workload(workload: Workload, scenario: &Scenario, time: LoadTime) -> Result<usize> {
     match workload {
-        Workload::Transactions => transactions::run(time).await,
+        Workload::Consumers => consumers::run(time).await,
+        Workload::Topics => topics::run(time).await,
+        Workload::Schemas => schemas::run(time).await,
+        Workload::Tiering => tiering::run(time).await,
+        Workload::Transactions => transactions::run(time, scenario.has(Workload::Backups)).await,
+        Workload::Backups => Ok(0),
         Workload::Group => group::run(time).await,
         Workload::Queue => queue::run(time, scenario.changes.is_empty()).await,
         Workload::Compaction => compaction::run(time).await,

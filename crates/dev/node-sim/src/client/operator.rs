@@ -25,7 +25,7 @@ async fn repeat(time: LoadTime, change: impl AsyncFn() -> Result<()>) -> usize {
     let mut successes = 0;
     while !time.is_over() {
         successes += usize::from(attempt(change()).await.is_ok());
-        pause_up_to(2_000).await;
+        pause_up_to(1_000).await;
     }
     successes
 }

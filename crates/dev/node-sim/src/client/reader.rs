@@ -1,56 +1,37 @@
-//! Reads a partition with `read_committed`, from its start until it reaches the high watermark.
+//! Reads a partition with `read_committed`.
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use gofka_client::fetch::next_batch;
 use gofka_client::{Connection, PartitionName, topic};
 use gofka_core::record::{self, Record};
 use kafka_protocol::messages::ListOffsetsRequest;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 
-use super::cluster::{check, connect, describe, leader};
-use super::waiting::retry;
+use super::cluster::{Cluster, check, connect, describe, leader};
+use super::waiting::{LoadTime, attempt, pause_up_to, retry};
 use super::writer::Numbers;
 
 const BATCH_BYTES_MAX: usize = 1 << 20;
 const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub(super) const LATEST: i64 = -1;
 
 pub(super) struct Stored {
     pub(super) start: i64,
+    pub(super) end: i64,
     pub(super) records: Vec<Record>,
 }
 
 impl Stored {
-    pub(super) fn numbers(&self) -> Result<Numbers> {
-        self.records.iter().map(|record| Ok((record.offset.0, number_of(record)?))).collect()
+    fn at(start: i64) -> Self {
+        Self { start, end: start, records: Vec::new() }
     }
-}
 
-pub(super) fn number_of(record: &Record) -> Result<u64> {
-    let header = record.headers.first().and_then(|(_, value)| value.as_deref());
-    Ok(u64::from_be_bytes(header.context("a record has no number")?.try_into()?))
-}
-
-pub(super) async fn read(name: &str, index: i32) -> Stored {
-    retry(&format!("read {name}-{index}"), async || {
-        let mut client = connect().await?;
-        let topic = describe(&mut client, name).await?;
-        read_from(leader(&mut client, &topic, index).await?, &(name.to_owned(), index)).await
-    })
-    .await
-}
-
-async fn read_from(leader: &mut Connection, partition: &PartitionName) -> Result<Stored> {
-    let start = list_offset(leader, partition, EARLIEST).await?;
-    let end = list_offset(leader, partition, LATEST).await?;
-    let mut records = Vec::new();
-    let mut position = start;
-
-    while position < end {
-        let mut fetched = leader.fetch_one(partition, position, true).await?;
-        ensure!(!fetched.records.is_empty(), "a consumer stays at offset {position} of {end}");
+    /// Adds the records of one fetch. Returns whether it had a batch.
+    async fn fetch(&mut self, leader: &mut Connection, partition: &PartitionName) -> Result<bool> {
+        let from = self.end;
+        let mut fetched = leader.fetch_one(partition, from, true).await?;
         let mut aborted = fetched.aborted.unwrap_or_default();
         let mut aborting = BTreeSet::new();
 
@@ -65,15 +46,91 @@ async fn read_from(leader: &mut Connection, partition: &PartitionName) -> Result
                 && aborting.contains(&header.producer_id))
             {
                 let found = record::records(&batch, BATCH_BYTES_MAX)?.into_iter();
-                records.extend(found.filter(|record| record.offset.0 >= position));
+                self.records.extend(found.filter(|record| record.offset.0 >= from));
             }
-            position = header.next_offset().0;
+            self.end = header.next_offset().0;
+        }
+        Ok(self.end > from)
+    }
+
+    /// Fails unless a consumer that has `seen` these records has got exactly the stored ones.
+    pub(super) fn check_seen(&self, seen: &Self) -> Result<()> {
+        let (mut stored, seen_numbers) = (self.numbers()?, seen.numbers()?);
+        stored.retain(|offset, _| *offset < seen.end);
+
+        let mut offsets = stored.keys().chain(seen_numbers.keys());
+        match offsets.find(|offset| stored.get(offset) != seen_numbers.get(offset)) {
+            Some(offset) => bail!(
+                "a consumer got {:?} at offset {offset}, which now has {:?}",
+                seen_numbers.get(offset),
+                stored.get(offset)
+            ),
+            None => Ok(()),
         }
     }
-    Ok(Stored { start, records })
+
+    pub(super) fn numbers(&self) -> Result<Numbers> {
+        self.records.iter().map(|record| Ok((record.offset.0, number_of(record)?))).collect()
+    }
 }
 
-async fn list_offset(
+pub(super) fn number_of(record: &Record) -> Result<u64> {
+    let header = record.headers.first().and_then(|(_, value)| value.as_deref());
+    Ok(u64::from_be_bytes(header.context("a record has no number")?.try_into()?))
+}
+
+pub(super) async fn read(name: &str, index: i32) -> Stored {
+    read_in(Cluster::Original, name, index).await
+}
+
+pub(super) async fn read_in(cluster: Cluster, name: &str, index: i32) -> Stored {
+    let partition = (name.to_owned(), index);
+    // What was read stays, because one attempt may be too short for a tiered log.
+    let mut stored: Option<Stored> = None;
+
+    retry(&format!("read {name}-{index}"), async || {
+        let mut client = cluster.connect().await?;
+        let topic = describe(&mut client, name).await?;
+        let leader = leader(&mut client, &topic, index).await?;
+
+        let start = list_offset(leader, &partition, EARLIEST).await?;
+        let end = list_offset(leader, &partition, LATEST).await?;
+        stored.take_if(|stored| stored.start != start);
+        let stored = stored.get_or_insert_with(|| Stored::at(start));
+        while stored.end < end {
+            let has_moved = stored.fetch(leader, &partition).await?;
+            ensure!(has_moved, "a consumer stays at offset {} of {end}", stored.end);
+        }
+        Ok(())
+    })
+    .await;
+
+    stored.expect("it has read the partition")
+}
+
+/// Reads a partition while it grows, as a consumer that never goes back.
+pub(super) async fn follow(name: &str, index: i32, time: LoadTime) -> Stored {
+    let partition = (name.to_owned(), index);
+    let mut seen = Stored::at(0);
+
+    while !time.is_over() {
+        let session = async {
+            let mut client = attempt(connect()).await?;
+            let topic = attempt(describe(&mut client, name)).await?;
+            let leader = attempt(leader(&mut client, &topic, index)).await?;
+            while !time.is_over() {
+                attempt(seen.fetch(leader, &partition)).await?;
+            }
+            anyhow::Ok(())
+        };
+        if session.await.is_err() {
+            pause_up_to(400).await;
+        }
+    }
+    seen
+}
+
+pub(super) async fn list_offset(
     leader: &mut Connection,
     (name, index): &PartitionName,
     at: i64,

@@ -13,6 +13,7 @@ use crate::scenario::{Change, Fault, Restart};
 
 /// The latency of a sync on a slow disk.
 const SLOW_SYNC: Duration = Duration::from_millis(30);
+const DAMAGED_FILES_MAX: u8 = 20;
 
 impl World<'_> {
     pub(super) fn apply(&mut self, change: Change) -> Result<()> {
@@ -41,6 +42,7 @@ impl World<'_> {
                 }
             }
             Fault::OneWayCut(other) => links.change_cut(node, other, begins),
+            Fault::LateBytes(odds) => links.delay_some(node, begins.then_some(odds)),
             Fault::SlowLink(rate) => links.limit(node, begins.then_some(rate)),
             Fault::SlowDisk(rate) if begins => {
                 host.speed.sync_time = SLOW_SYNC;
@@ -64,8 +66,10 @@ impl World<'_> {
             Restart::Kill => {}
             Restart::PowerCut => files::cut_power(node, self.now, &mut self.random)?,
             Restart::Damage => {
-                let harm = damage_one_file(Path::new(&files::log_dir(node)), &mut self.random)?;
-                self.trace.add(self.now, format_args!("{harm}"), &harm);
+                for _ in 0..self.random.u8(1..=DAMAGED_FILES_MAX) {
+                    let harm = damage_one_file(Path::new(&files::log_dir(node)), &mut self.random)?;
+                    self.trace.add(self.now, format_args!("{harm}"), &harm);
+                }
                 self.hosts[node].is_damaged = true;
             }
             Restart::NewAddress => self.hosts[node].subnet += 1,

@@ -1,36 +1,24 @@
 //! Runs one seed: always the process, the arrival or the fault that is due first.
 
+mod commands;
 mod faults;
 
-use std::fs::{self, File};
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use fastrand::Rng;
 
-use crate::files::{log_dir, syncs_path};
-use crate::links::{CLIENT, HOSTS, Links, NODES, address_of, nodes_at};
-use crate::machine::{DIRECTORY, Disk};
+use crate::files::{has_backup, output};
+use crate::links::{CLIENT, HOSTS, Links, NODES, RESTORED};
+use crate::machine::Disk;
 use crate::network::Network;
 use crate::process::{Process, Programs, Speed};
 use crate::replicas;
-use crate::scenario::{Load, Scenario};
+use crate::scenario::{Load, Scenario, Workload};
 use crate::trace::Trace;
 
 /// Long after the last fault has ended.
 const TIME_MAX: Duration = Duration::from_secs(300);
-
-/// Few partitions keep a seed quick, and short intervals let it reach expiry and cleaning.
-const SETTINGS: [&str; 8] = [
-    "--offsets.topic.num.partitions=2",
-    "--transaction.state.log.num.partitions=2",
-    "--share.coordinator.state.topic.num.partitions=2",
-    "--log.cleaner.backoff.ms=1000",
-    "--log.retention.check.interval.ms=1000",
-    "--log.segment.delete.delay.ms=1000",
-    "--group.consumer.min.session.timeout.ms=10000",
-    "--group.consumer.session.timeout.ms=10000",
-];
 
 struct World<'a> {
     programs: &'a Programs,
@@ -43,6 +31,9 @@ struct World<'a> {
     speed: Speed,
     network: Network,
     trace: Trace,
+    /// The restore begins at this time, or when there is a backup.
+    restores_at: Option<Duration>,
+    is_restoring: bool,
 }
 
 #[derive(Default)]
@@ -73,6 +64,8 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
         sync_time: Duration::from_micros(random.u64(100..5_000)),
         ..Speed::default()
     };
+    let restores_at = scenario.load_time.mul_f64(random.f64());
+    let restores_at = scenario.has(Workload::Backups).then_some(restores_at);
     let mut world = World {
         programs,
         seed,
@@ -83,6 +76,8 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
         speed,
         network: Network::new(links)?,
         trace: Trace::new(prints),
+        restores_at,
+        is_restoring: false,
     };
 
     let result = world.run();
@@ -103,9 +98,10 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
 impl World<'_> {
     /// Runs until the client has ended.
     fn run(&mut self) -> Result<()> {
-        for host in 0..HOSTS {
-            self.start(host)?;
+        for node in 0..NODES {
+            self.start(node)?;
         }
+        self.start_client()?;
 
         while self.hosts[CLIENT].process.is_some() {
             let running = self.hosts.iter().filter_map(Host::wakes_at);
@@ -117,6 +113,7 @@ impl World<'_> {
             while let Some(change) = self.scenario.changes.pop_if(|change| change.at <= self.now) {
                 self.apply(change)?;
             }
+            self.restore_if_due()?;
             self.network.deliver(self.now, &mut self.trace)?;
             self.wake_hosts();
 
@@ -128,6 +125,20 @@ impl World<'_> {
                     self.collect(index)?;
                 }
             }
+        }
+        Ok(())
+    }
+
+    fn restore_if_due(&mut self) -> Result<()> {
+        if self.restores_at.is_some_and(|at| at <= self.now) {
+            self.is_restoring = has_backup()?;
+            self.restores_at = (!self.is_restoring).then_some(self.now + Duration::from_secs(1));
+            if self.is_restoring {
+                self.start_restore()?;
+            }
+        } else if self.is_restoring && self.hosts[RESTORED].process.is_none() {
+            self.is_restoring = false;
+            self.start_restored_node()?;
         }
         Ok(())
     }
@@ -147,7 +158,8 @@ impl World<'_> {
         if let Some(process) = &self.hosts[host].process {
             now = process.busy_until;
 
-            if process.has_stopped() || host == CLIENT && process.has_succeeded() {
+            let is_command = host == CLIENT || host == RESTORED && self.is_restoring;
+            if process.has_stopped() || is_command && process.has_succeeded() {
                 self.hosts[host].process = None;
             } else if let Some(status) = process.exit_status {
                 let output = output(host);
@@ -160,35 +172,6 @@ impl World<'_> {
         self.wake_hosts();
         Ok(())
     }
-
-    fn start(&mut self, host: usize) -> Result<()> {
-        let address = address_of(host, self.hosts[host].subnet);
-        let log = File::options().create(true).append(true).open(log_path(host))?;
-        let program = if host == CLIENT { &self.programs.client } else { &self.programs.node };
-
-        let mut command = self.programs.command(program, log)?;
-        if host == CLIENT {
-            command.arg(format!("--client={}", self.seed));
-        } else {
-            command.args(SETTINGS).args([
-                format!("--node.id={host}"),
-                format!("--addr={address}:9092"),
-                format!("--raft.addr={address}:19093"),
-                format!("--log.dir={}", log_dir(host)),
-                format!("--join={}", nodes_at(19_093)),
-                format!("--durability={}", if self.scenario.syncs { "fsync" } else { "auto" }),
-            ]);
-        }
-        command.current_dir(DIRECTORY).envs([
-            ("SIMULATION_SEED", self.random.u64(..).to_string()),
-            ("SIMULATION_HOST", address.to_string()),
-            ("SIMULATION_NETWORK", self.network.name.clone()),
-            ("SIMULATION_SYNCS", syncs_path(host)),
-        ]);
-
-        self.hosts[host].process = Some(Process::start(command, self.now)?);
-        self.collect(host)
-    }
 }
 
 impl Host {
@@ -198,12 +181,4 @@ impl Host {
         }
         self.process.as_ref().map(|process| process.wakes_at)
     }
-}
-
-fn log_path(host: usize) -> String {
-    format!("{DIRECTORY}/{host}.log")
-}
-
-fn output(host: usize) -> String {
-    fs::read_to_string(log_path(host)).unwrap_or_default()
 }

@@ -1,17 +1,20 @@
 //! Transactions of both versions, each with a record in every partition and a group's offset.
 //!
 //! **Invariant:** a consumer sees all of a committed transaction, nothing of an aborted one, and
-//! all or nothing of any other.
+//! all or nothing of any other. The same holds after a restore from a consistent backup.
 
 mod producer;
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
+use gofka_client::name_of;
 
-use super::cluster::{committed_offset, create_topic, settle};
-use super::reader::read;
-use super::waiting::{LoadTime, pause_up_to};
+use super::cluster::{Cluster, committed_offset, create_topic, settle};
+use super::reader::{follow, read, read_in};
+use super::waiting::{LoadTime, pause_up_to, retry};
+use crate::files::output;
+use crate::links::RESTORED;
 use producer::Producer;
 
 pub(crate) const PAYMENTS: &str = "payments";
@@ -27,8 +30,21 @@ enum Outcome {
     Unknown,
 }
 
-pub(super) async fn run(time: LoadTime) -> Result<usize> {
+pub(super) async fn run(time: LoadTime, has_backups: bool) -> Result<usize> {
     create_topic(PAYMENTS, PARTITIONS, &SETTINGS).await;
+    let (outcomes, seen) = tokio::join!(transact(time), follow(PAYMENTS, 0, time));
+    let outcomes = outcomes?;
+    settle(time).await;
+
+    check(Cluster::Original, &outcomes).await?;
+    read(PAYMENTS, 0).await.check_seen(&seen)?;
+    if has_backups {
+        check_backup(&outcomes).await.context("in the restored cluster")?;
+    }
+    Ok(outcomes.len())
+}
+
+async fn transact(time: LoadTime) -> Result<Vec<Outcome>> {
     let is_version_2 = fastrand::bool();
     let mut producer = Producer::start(is_version_2).await;
     let mut outcomes = Vec::new();
@@ -48,18 +64,44 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
             (false, _) => Outcome::Aborted,
         });
 
+        if is_confirmed && fastrand::u8(..20) == 0 {
+            producer.write_outside_a_transaction().await?;
+        }
         if !is_confirmed || producer.needs_new_epoch {
             producer = Producer::start(is_version_2).await;
         }
     }
-    settle(time).await;
+    Ok(outcomes)
+}
 
+async fn check(cluster: Cluster, outcomes: &[Outcome]) -> Result<()> {
     let mut visible = Vec::new();
     for index in 0..PARTITIONS {
-        visible.push(read(PAYMENTS, index).await.numbers()?.into_values().collect());
+        visible.push(read_in(cluster, PAYMENTS, index).await.numbers()?.into_values().collect());
     }
-    compare(&outcomes, &visible, committed_offset(GROUP, PAYMENTS, 0).await)?;
-    Ok(outcomes.len())
+    compare(outcomes, &visible, committed_offset(cluster, GROUP, PAYMENTS, 0).await)
+}
+
+/// A backup has the transactions up to some time, which can be before the topic's creation.
+async fn check_backup(outcomes: &[Outcome]) -> Result<()> {
+    let list = async || Ok(Cluster::Restored.connect().await?.topics(None).await?);
+    let topics = retry("reach the restored node", list).await;
+    if !topics.iter().any(|topic| name_of(topic) == PAYMENTS) {
+        return Ok(());
+    }
+
+    let restored = read_in(Cluster::Restored, PAYMENTS, 0).await;
+    let (restored, original) = (restored.numbers()?, read(PAYMENTS, 0).await.numbers()?);
+    ensure!(
+        restored.iter().eq(original.iter().take(restored.len())),
+        "partition 0 has {restored:?} of {original:?}"
+    );
+
+    if output(RESTORED).contains("NOT a consistent cut") {
+        return Ok(());
+    }
+    let count = restored.values().last().map_or(0, |last| *last as usize + 1);
+    check(Cluster::Restored, &outcomes[..count]).await
 }
 
 /// `visible` has the numbers of the transactions in each partition.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use gofka_client::{Client, Target, group_id, text, topic};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::{ProducerEpoch, ProducerId, Sequence};
@@ -73,6 +73,16 @@ impl Producer {
 
         self.sequence += 1;
         self.commit_offset(number as i64).await
+    }
+
+    /// Like a batch that arrives after its transaction's end. Version 2 would begin another one.
+    pub(super) async fn write_outside_a_transaction(&mut self) -> Result<()> {
+        if !self.is_version_2 {
+            self.needs_new_epoch = true;
+            let is_refused = self.produce(0, u64::MAX).await.is_err();
+            ensure!(is_refused, "a record was appended outside of a transaction");
+        }
+        Ok(())
     }
 
     pub(super) async fn end(&mut self, commits: bool) -> Result<()> {
