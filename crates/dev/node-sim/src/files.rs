@@ -43,7 +43,7 @@ pub(crate) fn has_backup() -> Result<bool> {
     Ok(objects.iter().any(|object| object.extension().is_some_and(|kind| kind == "backup")))
 }
 
-fn copy_path(node: usize) -> String {
+pub(crate) fn copy_path(node: usize) -> String {
     format!("{DIRECTORY}/copy-{node}")
 }
 

@@ -52,7 +52,8 @@ impl Edit {
         let start = from + found.with_context(|| format!("{name}: `{old}` is missing"))?;
 
         let is_on = format!("std::env::var({VARIABLE:?}).is_ok_and(|name| name == {name:?})");
-        let both = format!("(if {is_on} {{ {new} }} else {{ {old} }})");
+        // Plain parentheses would cause warnings wherever they are needless.
+        let both = format!("std::convert::identity(if {is_on} {{ {new} }} else {{ {old} }})");
         source.replace_range(start..start + old.len(), &both);
         Ok(())
     }
@@ -164,6 +165,9 @@ mod tests {
         assert!(edit(None).is_err());
         assert!(edit(Some("h(")).is_err());
         let source = edit(Some("g(")).unwrap();
-        assert!(source.starts_with("f(x) + g((if ") && source.ends_with("{ y } else { x }))"));
+        assert!(
+            source.starts_with("f(x) + g(std::convert::identity(if ")
+                && source.ends_with("{ y } else { x }))")
+        );
     }
 }

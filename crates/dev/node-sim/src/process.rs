@@ -16,6 +16,8 @@ use crate::mutations;
 
 /// In real time. Only a wait that `gofka-sim-preload` does not replace takes this long.
 const HANG: Duration = Duration::from_secs(60);
+/// The only variable that the nodes inherit.
+const LOG_LEVEL: &str = "GOFKA_LOG_LEVEL";
 
 #[derive(Clone)]
 pub(crate) struct Programs {
@@ -43,6 +45,7 @@ impl Programs {
         let mut command = Command::new(program);
         command.env_clear().env("LD_PRELOAD", &self.preload).env("TOKIO_WORKER_THREADS", "2");
         command.envs(self.mutation.iter().map(|name| (mutations::VARIABLE, name)));
+        command.envs(std::env::var_os(LOG_LEVEL).map(|level| (LOG_LEVEL, level)));
         command.stdout(log.try_clone()?).stderr(log);
         Ok(command)
     }

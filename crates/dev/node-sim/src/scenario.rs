@@ -32,7 +32,8 @@ pub(crate) enum Load {
     Light,
     /// More than the nodes can replicate, with `acks=1`. No node fails, so no record may be lost.
     Heavy,
-    /// Like `Heavy` for a few seconds, but all links keep this many bytes per second to the end.
+    /// Like `Heavy` for a few seconds, but all links keep this many bytes per second to the end. In
+    /// half of the seeds, nodes fail too, and the producers use `acks=all`.
     Burst(u64),
 }
 
@@ -61,6 +62,8 @@ pub(crate) enum Fault {
     Restart(Restart),
     /// At the end, it restarts with the files that it had at the beginning.
     Rollback,
+    /// At the end, it restarts with some files damaged, or as they were at the beginning.
+    Damage,
     Pause,
     /// No bytes pass between it and the other nodes.
     Isolation,
@@ -85,8 +88,6 @@ pub(crate) enum Restart {
     /// The page cache stays.
     Kill,
     PowerCut,
-    /// A kill, after which some of its files are damaged.
-    Damage,
     /// A kill, after which it has another IP address.
     NewAddress,
 }
@@ -122,7 +123,7 @@ const FAILURES: [Fault; 11] = [
     Fault::Restart(Restart::Stop),
     Fault::Restart(Restart::Kill),
     Fault::Restart(Restart::PowerCut),
-    Fault::Restart(Restart::Damage),
+    Fault::Damage,
     Fault::Restart(Restart::NewAddress),
     Fault::Rollback,
     Fault::Pause,
@@ -166,7 +167,8 @@ impl Scenario {
                 scenario.workloads = changes.into_iter().filter(|_| random.bool()).collect();
                 SLOWDOWNS.into_iter().filter(|_| random.u8(..4) > 0).collect()
             }
-            Load::Burst(_) => Vec::new(),
+            Load::Burst(_) if random.bool() => Vec::new(),
+            Load::Burst(_) => FAILURES.into_iter().filter(|_| random.u8(..4) == 0).collect(),
         };
         for node in 0..NODES {
             scenario.add_faults(node, &kinds, &mut random);
@@ -180,14 +182,21 @@ impl Scenario {
         self.workloads.contains(&workload)
     }
 
-    /// The seeds that have all of these loads, workloads and faults.
+    /// Whether a node can fail, and not only be slow.
+    pub(crate) fn has_failures(&self) -> bool {
+        self.load != Load::Heavy && !self.changes.is_empty()
+    }
+
+    /// The seeds that have all of these loads, workloads and faults. `Faults` stands for any fault,
+    /// and `NoFaults` for none.
     pub(crate) fn seeds_with(seeds: Range<u64>, names: &[String]) -> impl Iterator<Item = u64> {
         seeds.filter(|seed| Self::new(*seed).has_all(names))
     }
 
     fn has_all(&self, names: &[String]) -> bool {
         let faults: Vec<Fault> = self.changes.iter().map(|change| change.fault).collect();
-        let text = format!("{:?} {:?} {faults:?}", self.load, self.workloads);
+        let has_faults = if faults.is_empty() { "NoFaults" } else { "Faults" };
+        let text = format!("{:?} {:?} {has_faults} {faults:?}", self.load, self.workloads);
 
         let has = |name| text.split(|letter: char| !letter.is_alphabetic()).any(|it| it == name);
         names.iter().all(has)
@@ -205,8 +214,9 @@ impl Scenario {
 
             let fault = match *kind {
                 Fault::Restart(Restart::PowerCut) if self.syncs => *kind,
-                Fault::Restart(Restart::PowerCut | Restart::Damage | Restart::NewAddress)
+                Fault::Restart(Restart::PowerCut | Restart::NewAddress)
                 | Fault::Rollback
+                | Fault::Damage
                     if node != self.victim =>
                 {
                     continue;

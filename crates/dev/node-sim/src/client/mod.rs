@@ -32,7 +32,7 @@ pub(crate) fn run(scenario: &Scenario) -> Result<()> {
 
     runtime.block_on(async {
         let time = LoadTime::start(scenario.load_time);
-        let orders = orders::run(scenario.load, time);
+        let orders = orders::run(scenario, time);
         let others = scenario.workloads.iter().map(async |workload| {
             run_workload(*workload, scenario, time).await.with_context(|| format!("{workload:?}"))
         });

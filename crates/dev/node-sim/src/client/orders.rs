@@ -3,17 +3,14 @@
 //! **Invariant:** each acknowledged record is at its offset, none is stored twice, and a burst
 //! changes no leader.
 
-use std::time::Duration;
-
 use anyhow::{Result, ensure};
 use futures_util::future::try_join_all;
-use tokio::time::sleep;
 
 use super::cluster::{connect, create_topic, describe, settle};
 use super::reader::read;
-use super::waiting::{LoadTime, pause_up_to, retry};
+use super::waiting::{LoadTime, pause_up_to, retry, until_nodes_have_joined};
 use super::writer::Writer;
-use crate::scenario::Load;
+use crate::scenario::{Load, Scenario};
 
 pub(crate) const ORDERS: &str = "orders";
 const SETTINGS: [(&str, &str); 2] = [("internal.segment.bytes", "250000"), ("retention.ms", "-1")];
@@ -22,21 +19,21 @@ const BURST_PARTITIONS: i32 = 12;
 /// A burst has as many bytes as one link carries in this time.
 const BURST_SECONDS: u64 = 40;
 
-pub(super) async fn run(load: Load, time: LoadTime) -> Result<usize> {
+pub(super) async fn run(scenario: &Scenario, time: LoadTime) -> Result<usize> {
+    let load = scenario.load;
     let partitions = if matches!(load, Load::Burst(_)) { BURST_PARTITIONS } else { 3 };
     if matches!(load, Load::Burst(_)) {
-        // The balancer moves leaders while nodes join.
-        sleep(Duration::from_secs(3)).await;
+        until_nodes_have_joined().await;
     }
     create_topic(ORDERS, partitions, &SETTINGS).await;
 
-    let writers = try_join_all((0..partitions).map(|index| write(index, load, time))).await?;
+    let writers = try_join_all((0..partitions).map(|index| write(index, scenario, time))).await?;
     settle(time).await;
     for (index, writer) in (0..).zip(&writers) {
         writer.compare(0, &read(ORDERS, index).await.numbers()?)?;
     }
 
-    if matches!(load, Load::Burst(_)) {
+    if matches!(load, Load::Burst(_)) && !scenario.has_failures() {
         let topic =
             retry("describe the topic", async || describe(&mut connect().await?, ORDERS).await)
                 .await;
@@ -46,9 +43,10 @@ pub(super) async fn run(load: Load, time: LoadTime) -> Result<usize> {
     Ok(writers.iter().map(|writer| writer.acknowledged.len()).sum())
 }
 
-async fn write(index: i32, load: Load, time: LoadTime) -> Result<Writer> {
+async fn write(index: i32, scenario: &Scenario, time: LoadTime) -> Result<Writer> {
+    let load = scenario.load;
     let mut writer = Writer::new(ORDERS, index);
-    writer.has_acks_1 = load != Load::Light;
+    writer.has_acks_1 = load != Load::Light && !scenario.has_failures();
 
     while !time.is_over() {
         let is_large = match load {
@@ -60,7 +58,7 @@ async fn write(index: i32, load: Load, time: LoadTime) -> Result<Writer> {
             }
         };
         let mut value = vec![0; if is_large { LARGE_BYTES } else { 100 }];
-        if load == Load::Light {
+        if !writer.has_acks_1 {
             // An idempotent producer compresses its batches.
             fastrand::fill(&mut value);
         }

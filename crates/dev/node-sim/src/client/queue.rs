@@ -23,7 +23,7 @@ use kafka_protocol::messages::{
 };
 
 use super::cluster::{check, connect, create_topic, describe, leader};
-use super::waiting::{LoadTime, attempt, pause_up_to, retry};
+use super::waiting::{LoadTime, attempt, pause_up_to, retry, until_nodes_have_joined};
 use super::writer::Writer;
 
 pub(super) const JOBS: &str = "jobs";
@@ -50,6 +50,7 @@ struct Worker {
 }
 
 pub(super) async fn run(time: LoadTime, has_no_faults: bool) -> Result<usize> {
+    until_nodes_have_joined().await;
     create_topic(JOBS, 1, &[("retention.ms", "-1")]).await;
     retry("configure the queue", configure).await;
     let history = RefCell::<History>::default();

@@ -34,6 +34,11 @@ pub(super) async fn pause_up_to(ms: u64) {
     sleep(Duration::from_millis(fastrand::u64(..ms))).await;
 }
 
+/// A topic that is created earlier can change its leaders without a fault.
+pub(super) async fn until_nodes_have_joined() {
+    sleep(Duration::from_secs(3)).await;
+}
+
 pub(super) async fn attempt<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
     timeout(ATTEMPT_TIMEOUT, work).await?
 }

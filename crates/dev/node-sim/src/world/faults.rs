@@ -1,19 +1,19 @@
 //! Begins and ends the faults of a scenario.
 
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
 
 use super::World;
-use crate::damage::damage_one_file;
+use crate::damage::damage_files;
 use crate::files;
 use crate::links::NODES;
 use crate::scenario::{Change, Fault, Restart};
 
 /// The latency of a sync on a slow disk.
 const SLOW_SYNC: Duration = Duration::from_millis(30);
-const DAMAGED_FILES_MAX: u8 = 20;
 
 impl World<'_> {
     pub(super) fn apply(&mut self, change: Change) -> Result<()> {
@@ -28,7 +28,12 @@ impl World<'_> {
             }
             Fault::Restart(_) if begins => self.kill(node)?,
             Fault::Restart(restart) => self.restart(node, restart)?,
-            Fault::Rollback if begins => files::save_copy(node)?,
+            Fault::Rollback | Fault::Damage if begins => files::save_copy(node)?,
+            Fault::Damage => {
+                self.kill(node)?;
+                self.damage(node)?;
+                self.start(node)?;
+            }
             Fault::Rollback => {
                 self.kill(node)?;
                 files::restore_copy(node, self.now)?;
@@ -60,18 +65,21 @@ impl World<'_> {
         self.collect(node)
     }
 
+    fn damage(&mut self, node: usize) -> Result<()> {
+        let (log_dir, older) = (files::log_dir(node), files::copy_path(node));
+        for harm in damage_files(Path::new(&log_dir), Path::new(&older), &mut self.random)? {
+            self.trace.add(self.now, format_args!("{harm}"), &harm);
+        }
+
+        self.hosts[node].is_damaged = true;
+        Ok(fs::remove_dir_all(older)?)
+    }
+
     fn restart(&mut self, node: usize, restart: Restart) -> Result<()> {
         match restart {
             Restart::Stop => self.kill(node)?,
             Restart::Kill => {}
             Restart::PowerCut => files::cut_power(node, self.now, &mut self.random)?,
-            Restart::Damage => {
-                for _ in 0..self.random.u8(1..=DAMAGED_FILES_MAX) {
-                    let harm = damage_one_file(Path::new(&files::log_dir(node)), &mut self.random)?;
-                    self.trace.add(self.now, format_args!("{harm}"), &harm);
-                }
-                self.hosts[node].is_damaged = true;
-            }
             Restart::NewAddress => self.hosts[node].subnet += 1,
         }
 

@@ -53,7 +53,7 @@ async fn transact(time: LoadTime) -> Result<Vec<Outcome>> {
         let number = outcomes.len() as u64;
         let commits = fastrand::bool();
         let is_written = producer.write(number).await.is_ok();
-        pause_up_to(1_000).await;
+        pause_up_to(if fastrand::u8(..12) == 0 { 10_000 } else { 600 }).await;
 
         // A few transactions end only because their producer starts again.
         let is_ended = is_written && fastrand::u8(..20) > 0;
