@@ -150,8 +150,10 @@ pub(crate) fn load_files(
         end: before.start,
     };
     if let Some(sealed_end) = sealed_end.filter(|_| manifest.is_none() && before.expects_manifest) {
-        // They may have been derived across damage, which only the newer manifest knew of.
-        recovery.remove_snapshots(|offset| offset > sealed_end)?;
+        // They may have been derived across damage, which only the newer manifest knew of. No
+        // batches are left to rebuild the first segment's snapshot.
+        let first = recovery.segments.first().map_or(Offset::ZERO, |first| first.base);
+        recovery.remove_snapshots(|offset| offset > sealed_end.max(first))?;
     }
     recovery.run(&before, manifest.as_ref())?;
     if has_replaced_end {
