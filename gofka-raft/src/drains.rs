@@ -67,11 +67,12 @@ impl Drained {
         let asked = missing.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
 
         let left = DRAIN_TIMEOUT.saturating_sub(self.waited);
-        match tokio::time::timeout(left, try_join_all(asked)).await {
-            Ok(result) => drop(result?),
-            Err(_) => tracing::warn!(
+        if let Ok(responses) = tokio::time::timeout(left, try_join_all(asked)).await {
+            responses?;
+        } else {
+            tracing::warn!(
                 "replacing a leader that has not responded, so records with acks=1 may be lost"
-            ),
+            );
         }
 
         self.waited += node.now().since(began);

@@ -127,12 +127,7 @@ pub(crate) fn load_files(
     let mut recovery = Recovery {
         disk,
         dir: place.dir.clone(),
-        snapshots: names
-            .iter()
-            .filter_map(|name| names::parse_file(name))
-            .filter(|(_, extension)| *extension == names::SNAPSHOT)
-            .map(|(offset, _)| offset)
-            .collect(),
+        snapshots: snapshot_offsets(&names),
         index_interval: u64::from(place.config.index_interval_bytes),
         contiguous: !place.config.cleanup_policy.compact && !before.compacted,
         was_compacted: before.compacted,
@@ -150,10 +145,7 @@ pub(crate) fn load_files(
         end: before.start,
     };
     if let Some(sealed_end) = sealed_end.filter(|_| manifest.is_none() && before.expects_manifest) {
-        // They may have been derived across damage, which only the newer manifest knew of. No
-        // batches are left to rebuild the first segment's snapshot.
-        let first = recovery.segments.first().map_or(Offset::ZERO, |first| first.base);
-        recovery.remove_snapshots(|offset| offset > sealed_end.max(first))?;
+        recovery.distrust_snapshots_after(sealed_end)?;
     }
     recovery.run(&before, manifest.as_ref())?;
     if has_replaced_end {
@@ -188,6 +180,11 @@ pub(crate) fn load_files(
         end: recovery.end,
         synced,
     })
+}
+
+fn snapshot_offsets(names: &[String]) -> Vec<Offset> {
+    let files = names.iter().filter_map(|name| names::parse_file(name));
+    files.filter(|(_, extension)| *extension == names::SNAPSHOT).map(|(offset, _)| offset).collect()
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "independent facts from different files")]
@@ -462,6 +459,13 @@ impl Recovery<'_> {
         self.end = start;
         self.segments.push(begun);
         self.remove_snapshots(|_| true)
+    }
+
+    /// They may have been derived across damage, which only a newer manifest knew of. No batches
+    /// are left to rebuild the first segment's snapshot.
+    fn distrust_snapshots_after(&mut self, listed_end: Offset) -> Result<(), StorageError> {
+        let first = self.segments.first().map_or(Offset::ZERO, |first| first.base);
+        self.remove_snapshots(|offset| offset > listed_end.max(first))
     }
 
     fn remove_snapshots(&mut self, which: impl Fn(Offset) -> bool) -> Result<(), StorageError> {

@@ -42,7 +42,7 @@ pub(crate) fn damage_files(log_dir: &Path, older: &Path, random: &mut Rng) -> Re
     Ok(done)
 }
 
-/// Each kind of file is as likely as any other, however many there are of it.
+/// Segments are the likeliest. Each other kind has the same odds, however many files it has.
 fn files_of_one_kind(log_dir: &Path, random: &mut Rng) -> Result<Vec<PathBuf>> {
     let mut files = files_below(log_dir)?;
     files.retain(|file| !REQUIRED.iter().any(|name| file.starts_with(log_dir.join(name))));
@@ -51,7 +51,7 @@ fn files_of_one_kind(log_dir: &Path, random: &mut Rng) -> Result<Vec<PathBuf>> {
     kinds.sort_unstable();
     kinds.dedup();
 
-    let kind = random.choice(kinds);
+    let kind = if random.u8(..5) == 0 { Some("log".to_owned()) } else { random.choice(kinds) };
     files.retain(|file| Some(kind_of(file)) == kind);
     Ok(files)
 }

@@ -83,7 +83,7 @@ fn mutated_files() -> Result<BTreeMap<PathBuf, String>> {
     Ok(files)
 }
 
-/// Builds the binary in `target/mutations`. Only changed files are copied, so a later call is quick.
+/// Builds the binary in `target/mutations`. A later call builds only what has changed.
 pub(crate) fn build() -> Result<PathBuf> {
     let copy = project().join("target/mutations");
     let mut mutated = mutated_files()?;

@@ -122,19 +122,16 @@ fn a_gap_is_not_trusted_if_the_recovery_points_and_the_list_are_lost_too() {
 #[test]
 fn a_wrong_or_missing_index_revives_no_aborted_record() {
     let expected = Replica::filled().committed().unwrap();
-    let flip_producer = |path: &Path| {
-        let mut bytes = fs::read(path).unwrap();
-        bytes[5] ^= 1;
-        fs::write(path, bytes)
-    };
-    let harms: [&dyn Fn(&Path) -> std::io::Result<()>; 2] =
-        [&flip_producer, &|path| fs::remove_file(path)];
 
     for end in [Replica::stop, Replica::kill] {
-        for harm in harms {
+        for is_removed in [false, true] {
             let home = end(registered(Replica::filled()));
             remove_with_manifest(&home, 0..0);
-            harm(&segments(&home)[0].1.with_extension(names::TXN_INDEX)).unwrap();
+
+            let index = segments(&home)[0].1.with_extension(names::TXN_INDEX);
+            let mut bytes = fs::read(&index).unwrap();
+            bytes[5] ^= 1;
+            if is_removed { fs::remove_file(index) } else { fs::write(index, bytes) }.unwrap();
 
             let replica = Replica::open(Replica::open(home).stop());
             assert_eq!(replica.committed().unwrap(), expected);

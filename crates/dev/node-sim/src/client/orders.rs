@@ -13,7 +13,6 @@ use super::writer::Writer;
 use crate::scenario::{Load, Scenario};
 
 pub(crate) const ORDERS: &str = "orders";
-const SETTINGS: [(&str, &str); 2] = [("internal.segment.bytes", "250000"), ("retention.ms", "-1")];
 const LARGE_BYTES: usize = 100_000;
 const BURST_PARTITIONS: i32 = 12;
 /// A burst has as many bytes as one link carries in this time.
@@ -21,11 +20,15 @@ const BURST_SECONDS: u64 = 40;
 
 pub(super) async fn run(scenario: &Scenario, time: LoadTime) -> Result<usize> {
     let load = scenario.load;
-    let partitions = if matches!(load, Load::Burst(_)) { BURST_PARTITIONS } else { 3 };
-    if matches!(load, Load::Burst(_)) {
+    // A fetch reads only one segment, so small ones would keep its response small.
+    let (partitions, segment_bytes) = if matches!(load, Load::Burst(_)) {
         until_nodes_have_joined().await;
-    }
-    create_topic(ORDERS, partitions, &SETTINGS).await;
+        (BURST_PARTITIONS, "100000000")
+    } else {
+        (3, "250000")
+    };
+    let settings = [("internal.segment.bytes", segment_bytes), ("retention.ms", "-1")];
+    create_topic(ORDERS, partitions, &settings).await;
 
     let writers = try_join_all((0..partitions).map(|index| write(index, scenario, time))).await?;
     settle(time).await;

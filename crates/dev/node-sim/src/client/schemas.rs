@@ -30,7 +30,7 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
     for (id, name) in &registered {
         let found =
             retry("look up a schema", async || look_up(fastrand::usize(..NODES), *id).await);
-        check_found(*id, name, found.await)?;
+        check_found(*id, name, found.await.as_deref())?;
     }
     Ok(registered.len())
 }
@@ -43,7 +43,7 @@ async fn use_node(node: usize, registered: &Registered, time: LoadTime) -> Resul
         if let Some((id, name)) = newest
             && let Ok(found) = attempt(look_up(node, id)).await
         {
-            check_found(id, &name, found)?;
+            check_found(id, &name, found.as_deref())?;
         }
 
         let name = format!("Type_{node}_{number}_");
@@ -57,8 +57,8 @@ async fn use_node(node: usize, registered: &Registered, time: LoadTime) -> Resul
     Ok(())
 }
 
-fn check_found(id: u64, name: &str, found: Option<String>) -> Result<()> {
-    let is_right = found.as_ref().is_some_and(|schema| schema.contains(name));
+fn check_found(id: u64, name: &str, found: Option<&str>) -> Result<()> {
+    let is_right = found.is_some_and(|schema| schema.contains(name));
     ensure!(is_right, "the ID {id} was given to {name}, and names {found:?}");
     Ok(())
 }
