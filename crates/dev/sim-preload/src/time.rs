@@ -1,9 +1,10 @@
 //! Replaces the clocks and the sources of randomness.
 
-use std::ffi::{c_int, c_uint, c_void};
+use std::ffi::{c_char, c_int, c_uint, c_void};
 
 use libc::{clockid_t, timespec};
 
+use crate::kernel;
 use crate::scheduler::scheduler;
 
 const SECOND: u64 = 1_000_000_000;
@@ -30,6 +31,28 @@ unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_i
     // SAFETY: the pointer is the caller's.
     unsafe { *time = timespec { tv_sec: (now / SECOND) as _, tv_nsec: (now % SECOND) as _ } };
     0
+}
+
+/// Hides when a file was created. That is a real time, from which a node derives an ID.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn statx(
+    directory: c_int,
+    path: *const c_char,
+    flags: c_int,
+    mask: c_uint,
+    found: *mut libc::statx,
+) -> c_int {
+    let arguments =
+        [directory as usize, path as usize, flags as usize, mask as usize, found as usize];
+
+    // SAFETY: the arguments are the caller's, and the kernel has filled `found` after a success.
+    unsafe {
+        let result = kernel::call(libc::SYS_statx, &arguments) as c_int;
+        if result == 0 {
+            (*found).stx_mask &= !libc::STATX_BTIME;
+        }
+        result
+    }
 }
 
 #[unsafe(no_mangle)]
