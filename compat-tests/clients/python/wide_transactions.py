@@ -2,7 +2,7 @@
 
 import sys
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import KafkaError, KafkaException, Producer
 
 TIMEOUT_S = 50
 BOOTSTRAP, TOPIC, PARTITIONS, PRODUCERS = sys.argv[1:]
@@ -10,8 +10,14 @@ BOOTSTRAP, TOPIC, PARTITIONS, PRODUCERS = sys.argv[1:]
 
 def commit(producer: Producer, value: bytes, partitions: int) -> None:
     producer.begin_transaction()
-    for partition in range(partitions):
-        producer.produce(TOPIC, value, partition=partition)
+    try:
+        for partition in range(partitions):
+            producer.produce(TOPIC, value, partition=partition)
+    except KafkaException as error:
+        # A refusal can arrive before the last record is queued. The commit then raises it.
+        if error.args[0].code() != KafkaError._STATE:
+            raise
+
     producer.commit_transaction(TIMEOUT_S)
 
 
