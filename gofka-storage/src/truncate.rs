@@ -46,6 +46,7 @@ impl Log {
             expects_manifest: false,
             recovery_point: self.recovery_point().min(offset),
             listed: &listed,
+            is_listed_as_simple: false,
             new_segments: &[],
             start: self.log_start_offset().min(offset),
             compacted: self.was_compacted(),

@@ -9,7 +9,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::journal::{FoundJournal, JournaledBatches};
 use crate::log::{LoadedLog, Log, LogLocation};
-use crate::manifest::{ListedSegment, NewSegment};
+use crate::manifest::{ListedLog, NewSegment};
 use crate::names::{self, DirKind};
 use crate::own_files::remove_log_dir;
 use crate::recovery::{self, RecoveryInput};
@@ -51,7 +51,7 @@ pub enum Claim {
 struct Pending {
     place: LogLocation,
     before: RecoveryInput<'static>,
-    listed: Vec<ListedSegment>,
+    listed: ListedLog,
     new_segments: Vec<NewSegment>,
     first_dirty: Offset,
     journal: JournaledBatches,
@@ -396,7 +396,8 @@ fn check_unique(pending: &[Pending]) -> Result<(), StorageError> {
 
 fn load_one(pending: &Pending) -> Result<LoadedLog, StorageError> {
     let before = RecoveryInput {
-        listed: &pending.listed,
+        listed: &pending.listed.segments,
+        is_listed_as_simple: pending.listed.is_simple,
         new_segments: &pending.new_segments,
         ..pending.before
     };

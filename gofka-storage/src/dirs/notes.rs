@@ -10,7 +10,7 @@ use crate::disk;
 use crate::error::StorageError;
 use crate::journal;
 use crate::manifest::{
-    ListedLogs, ListedSegment, LogId, NewLogs, NewSegment, end_of_new, limit_listed,
+    ListedLog, ListedLogs, LogId, NewLogs, NewSegment, end_of_new, limit_listed,
 };
 use crate::names;
 use crate::recovery::RecoveryInput;
@@ -112,11 +112,11 @@ impl Notes {
         &mut self,
         partition: &TopicPartition,
         topic_id: TopicId,
-    ) -> Vec<ListedSegment> {
+    ) -> ListedLog {
         let point = offset_in(&self.recovery_points, partition).unwrap_or(Offset::ZERO);
 
         let mut listed = self.listed.remove(&(topic_id, partition.partition)).unwrap_or_default();
-        limit_listed(&mut listed, point);
+        limit_listed(&mut listed.segments, point);
         listed
     }
 

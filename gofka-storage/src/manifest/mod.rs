@@ -11,4 +11,4 @@ mod store;
 
 pub(crate) use file::{Manifest, ManifestState};
 pub(crate) use new_segments::{LogId, NewLogs, NewSegment, NewSegments, end_of_new};
-pub(crate) use segment_list::{ListedLogs, ListedSegment, SegmentList, limit_listed};
+pub(crate) use segment_list::{ListedLog, ListedLogs, ListedSegment, SegmentList, limit_listed};

@@ -19,7 +19,7 @@ use crate::health::DirHealth;
 use crate::log::Log;
 use crate::names;
 
-const MAGIC: &[u8] = b"GOFKAL06";
+const MAGIC: &[u8] = b"GOFKAL07";
 
 /// One segment in the list. A change of its fields needs another [`MAGIC`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -31,10 +31,18 @@ pub(crate) struct ListedSegment {
     pub(crate) size: Option<u64>,
 }
 
-type Entries = Vec<((TopicId, PartitionIndex), Vec<ListedSegment>)>;
+/// One log in the list. A change of its fields needs another [`MAGIC`].
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ListedLog {
+    /// The log needed no manifest, so a missing one is not lost.
+    pub(crate) is_simple: bool,
+    /// Sorted.
+    pub(crate) segments: Vec<ListedSegment>,
+}
 
-/// The segments of each log, sorted.
-pub(crate) type ListedLogs = HashMap<(TopicId, PartitionIndex), Vec<ListedSegment>>;
+type Entries = Vec<((TopicId, PartitionIndex), ListedLog)>;
+
+pub(crate) type ListedLogs = HashMap<(TopicId, PartitionIndex), ListedLog>;
 
 /// What a log directory remembers about its list, so that an idle broker writes nothing.
 #[derive(Debug, Default)]
@@ -79,7 +87,8 @@ impl SegmentList {
         for (log, recovery_point) in logs {
             let segments = log.listed_segments(recovery_point);
             if !segments.is_empty() && Arc::ptr_eq(&log.health, health) {
-                entries.push(((log.topic_id, log.partition.partition), segments));
+                let listed = ListedLog { is_simple: !log.needs_manifest(), segments };
+                entries.push(((log.topic_id, log.partition.partition), listed));
             }
         }
 

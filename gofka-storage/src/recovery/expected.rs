@@ -260,7 +260,6 @@ impl FoundFiles<'_> {
     pub(super) fn apply_list(&mut self, before: &RecoveryInput) -> Result<(), StorageError> {
         let Some(first) = self.segments.first().map(|first| first.base) else { return Ok(()) };
         let last = self.segments.last().map_or(first, |last| last.base);
-        self.warn_if_unknown(before);
         if self.is_list_outdated(before) {
             return Ok(());
         }
@@ -297,19 +296,6 @@ impl FoundFiles<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Warns if neither the manifest nor the list is left of a log that had both.
-    fn warn_if_unknown(&self, before: &RecoveryInput) {
-        let second = self.segments.get(1);
-        let had_manifest = before.expects_manifest
-            && second.is_some_and(|second| second.base < before.recovery_point);
-
-        if had_manifest && before.listed.is_empty() {
-            tracing::warn!(dir = %self.place.dir.display(),
-                "cannot verify that the segments are this partition's own, because its manifest \
-                 and the list of segments are both lost; if files were copied here, check them");
-        }
     }
 
     /// Whether the list is older than the log, as after Kafka or an earlier release has used it.
@@ -350,11 +336,35 @@ impl FoundFiles<'_> {
         Ok(())
     }
 
+    /// Whether a log without a usable manifest may have had one.
+    pub(super) fn had_manifest(&self, before: &RecoveryInput) -> bool {
+        let has_index =
+            |segment: &Arc<Segment>| self.has(&names::file(segment.base, names::TXN_INDEX));
+        // The list can be older than the log.
+        let is_simple = before.is_listed_as_simple
+            && self.segments.len() <= 1
+            && !self.segments.iter().any(has_index);
+        let was_synced = before.recovery_point > Offset::ZERO || before.lacks_recovery_points;
+
+        before.expects_manifest && (self.has(names::MANIFEST) || was_synced && !is_simple)
+    }
+
+    /// The checksums of the indexes of aborted transactions are lost with the manifest, so each
+    /// index is rebuilt before its first use.
+    pub(super) fn note_lost_manifest(&self, before: &RecoveryInput) {
+        self.segments.iter().for_each(|segment| segment.txns.invalidate());
+
+        let has_sealed = self.segments.get(1).is_some_and(|next| next.base < before.recovery_point);
+        if has_sealed && before.listed.is_empty() {
+            tracing::warn!(dir = %self.place.dir.display(),
+                "cannot verify that the segments are this partition's own, because its manifest \
+                 and the list of segments are both lost; if files were copied here, check them");
+        }
+    }
+
     /// For a compacted log that has lost its manifest, the end of the segments that it had listed.
     pub(super) fn unverified_end(&self, before: &RecoveryInput) -> Option<Offset> {
-        let had_manifest =
-            before.expects_manifest || self.has(names::MANIFEST) || !before.listed.is_empty();
-        if !self.has_gaps(before) || !had_manifest {
+        if !self.has_gaps(before) {
             return None;
         }
 
@@ -362,19 +372,6 @@ impl FoundFiles<'_> {
             before.clean || before.lacks_recovery_points || self.has(names::MANIFEST);
         let mut ends = self.segments.iter().skip(1).map(|segment| segment.base);
         ends.rfind(|end| may_all_be_listed || *end < before.recovery_point)
-    }
-
-    /// For a log that has lost its manifest, and with it the checksums of the indexes of aborted
-    /// transactions. Each of them is rebuilt before its first use.
-    pub(super) fn distrust_aborted_indexes(&self, before: &RecoveryInput) {
-        let has_index =
-            |segment: &Arc<Segment>| self.has(&names::file(segment.base, names::TXN_INDEX));
-        let needs_manifest = self.segments.len() > 1 || self.segments.iter().any(has_index);
-        let was_synced = before.recovery_point > Offset::ZERO || before.lacks_recovery_points;
-
-        if before.expects_manifest && (self.has(names::MANIFEST) || needs_manifest && was_synced) {
-            self.segments.iter().for_each(|segment| segment.txns.invalidate());
-        }
     }
 
     /// Notes the segments without an index of aborted transactions, unless all their indexes were

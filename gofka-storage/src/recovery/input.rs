@@ -23,6 +23,8 @@ pub(crate) struct RecoveryInput<'a> {
     pub(crate) recovery_point: Offset,
     /// Its segments up to that offset, by the list of its log directory.
     pub(crate) listed: &'a [ListedSegment],
+    /// That list says that it needed no manifest.
+    pub(crate) is_listed_as_simple: bool,
     /// Its segments from that offset on, oldest entry first.
     pub(crate) new_segments: &'a [NewSegment],
     /// The newest such entry for an offset is right.
@@ -58,6 +60,7 @@ impl RecoveryInput<'_> {
         expects_manifest: false,
         recovery_point: Offset::ZERO,
         listed: &[],
+        is_listed_as_simple: false,
         new_segments: &[],
         knows_new_segments: false,
         keeps_page_cache: false,

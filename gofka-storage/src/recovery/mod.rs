@@ -96,6 +96,7 @@ pub(crate) fn load_files(
     let mut found = FoundFiles { place, names: &names, segments: &mut segments };
     let sealed_end = manifest.as_ref().map(|manifest| manifest.outline.sealed_end);
     let manifest = found.unless_outdated(manifest, &before);
+    let has_lost_manifest = manifest.is_none() && found.had_manifest(&before);
     found.distrust_merged(manifest.as_ref(), &before)?;
     let first_batches = found.first_batches(manifest.as_ref(), &before);
     let lost_last = found.set_aside_foreign(&first_batches, before.recovery_point)?;
@@ -109,7 +110,9 @@ pub(crate) fn load_files(
         found.apply(manifest, before.start)?;
         manifest.apply_spans(found.segments);
     } else {
-        found.distrust_aborted_indexes(&before);
+        if has_lost_manifest {
+            found.note_lost_manifest(&before);
+        }
         found.apply_list(&before)?;
         if before.clean {
             found.apply_indexes(before.start)?;
@@ -121,7 +124,7 @@ pub(crate) fn load_files(
     found.expect_first_batches(&first_batches);
     found.warn_if_new_segment_differs(&before);
     found.note_absent_indexes();
-    let unverified_end = if manifest.is_none() { found.unverified_end(&before) } else { None };
+    let unverified_end = if has_lost_manifest { found.unverified_end(&before) } else { None };
     remove_leftovers(&disk, &place.dir, &names, &segments)?;
 
     let mut recovery = Recovery {
@@ -144,7 +147,7 @@ pub(crate) fn load_files(
         epochs: RecoveredEpochs::default(),
         end: before.start,
     };
-    if let Some(sealed_end) = sealed_end.filter(|_| manifest.is_none() && before.expects_manifest) {
+    if let Some(sealed_end) = sealed_end.filter(|_| has_lost_manifest) {
         recovery.distrust_snapshots_after(sealed_end)?;
     }
     recovery.run(&before, manifest.as_ref())?;

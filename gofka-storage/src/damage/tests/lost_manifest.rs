@@ -139,3 +139,26 @@ fn a_wrong_or_missing_index_revives_no_aborted_record() {
         }
     }
 }
+
+#[test]
+fn the_only_segment_revives_no_aborted_record_without_its_index() {
+    for end in [Replica::stop, Replica::kill] {
+        for is_list_lost in [false, true] {
+            let replica = registered(Replica::open(Home::in_memory(config())));
+            replica.write(0..2);
+            let expected = replica.committed().unwrap();
+
+            let home = end(replica);
+            let [(_, segment)] = &segments(&home)[..] else { panic!("one segment") };
+            remove_with_manifest(&home, 0..0);
+            fs::remove_file(segment.with_extension(names::TXN_INDEX)).unwrap();
+            if is_list_lost {
+                fs::remove_file(home.root.path().join(names::SEGMENT_LIST)).unwrap();
+            }
+
+            let replica = Replica::open(home);
+            assert_eq!(replica.committed().unwrap(), expected);
+            assert_eq!(Replica::open(replica.stop()).committed().unwrap(), expected);
+        }
+    }
+}
