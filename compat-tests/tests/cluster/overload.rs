@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 use std::thread;
+use std::time::Duration;
 
 use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::cluster::admin_client::AdminClient;
@@ -126,6 +127,41 @@ fn producers_with_acks_1_wait_for_slow_followers() {
     assert!(uncommitted <= 40, "{uncommitted} records are only on the leader");
     assert_eq!(cluster.leader(TOPIC), Some(leader), "{}", cluster.output());
     assert_shortage_is_reported(&cluster.nodes[leader], "replication", "followers cannot keep up");
+}
+
+#[test]
+fn a_replica_that_producers_outrun_is_reported() {
+    const WORDS: &str = "its replicas do not catch up, above all those of topic \"orders\"";
+    if !namespace::is_private() {
+        return namespace::test_again(&[], 3 * HANG);
+    }
+    let mut cluster = Cluster::start(Kind::Gofka, &[], Environment::Hosts);
+    assert_eq!(Client::connect(cluster.nodes[0].address()).create(TOPIC, 1, &[]), NONE);
+    assert!(cluster.is_in_sync(TOPIC), "{}", cluster.output());
+    let leader = cluster.leader(TOPIC).expect("a leader");
+    let follower = (leader + 1) % NODES;
+
+    cluster.nodes[follower].stop();
+    cluster.network.as_ref().expect("hosts").limit(follower, "4mbit");
+    assert_eq!(write_alone(&cluster.nodes[leader], 50), 50);
+    cluster.nodes[follower].resume();
+
+    let node = &cluster.nodes[leader];
+    let said = thread::scope(|scope| {
+        let wait = scope.spawn(|| {
+            let arguments = ["cluster", "wait", "--timeout", "30s", "-b", &node.bootstrap()];
+            gofka_command().args(arguments).output().unwrap().stderr
+        });
+        // The follower takes five records a second.
+        while !wait.is_finished() {
+            assert_eq!(write_alone(node, 5), 5);
+            thread::park_timeout(Duration::from_millis(250));
+        }
+        String::from_utf8(wait.join().unwrap()).unwrap()
+    });
+
+    assert!(said.contains(&format!("node {follower}: ")) && said.contains(WORDS), "{said}");
+    assert_shortage_is_reported(&cluster.nodes[follower], "replication", WORDS);
 }
 
 /// Starts kcat, which writes `count` records of `bytes` each with `acks=all`.

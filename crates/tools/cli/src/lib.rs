@@ -25,6 +25,7 @@ mod quorum_loss;
 mod record_format;
 mod registry_connection;
 mod settings_file;
+mod shortage_notes;
 mod stop;
 
 use cluster_flags::{ClusterFlags, Subcommands};

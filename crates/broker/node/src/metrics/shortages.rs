@@ -43,10 +43,12 @@ pub enum Resource {
     /// Its "clients" are log directories.
     StalledDisk,
     HttpMemory,
+    /// Its "clients" are topics.
+    Copying,
 }
 
 impl Resource {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Cpu,
         Self::Disk,
         Self::Replication,
@@ -55,13 +57,14 @@ impl Resource {
         Self::Connections,
         Self::StalledDisk,
         Self::HttpMemory,
+        Self::Copying,
     ];
 
     fn label(self) -> &'static str {
         match self {
             Self::Cpu => "cpu",
             Self::Disk | Self::StalledDisk => "disk",
-            Self::Replication => "replication",
+            Self::Replication | Self::Copying => "replication",
             Self::Memory | Self::HttpMemory => "memory",
             Self::Logins => "logins",
             Self::Connections => "connections",
@@ -91,6 +94,9 @@ impl Resource {
                 "the node is short of memory for large HTTP requests, so it refuses some, and \
                  disconnects clients that have stopped reading"
             }
+            Self::Copying => {
+                "producers write faster than the node copies, so its replicas do not catch up"
+            }
         }
     }
 
@@ -115,6 +121,10 @@ impl Resource {
             }
             Self::StalledDisk => "Check the drive, its limits and dmesg",
             Self::HttpMemory => "Check the HTTP clients, or add memory",
+            Self::Copying => {
+                "Give those producers a quota until the replicas are in sync, raise any \
+                 replication throttle, or check the node's network and disk"
+            }
         }
     }
 }

@@ -15,6 +15,7 @@ mod catch_up;
 mod copy_steps;
 mod fetcher;
 mod isr;
+mod lag_trend;
 mod leader_lease;
 mod links;
 mod options;

@@ -27,6 +27,7 @@ use kafka_protocol::messages::{DescribeQuorumRequest, MetadataRequest};
 use serde_json::json;
 
 use crate::output::{self, Format};
+use crate::shortage_notes::ShortageNotes;
 use crate::{ClusterFlags, Output, Stop, progress};
 
 /// How long the cluster must stay healthy.
@@ -77,6 +78,7 @@ impl Wait {
         let mut checker =
             Checker { access, client: None, reassignments: BTreeMap::new(), committed: None };
         let (start, mut healthy_since) = (clock::timer_now(), None);
+        let mut shortages = ShortageNotes::start();
         progress::start_status();
         loop {
             let check_start = clock::timer_now();
@@ -101,6 +103,9 @@ impl Wait {
             } else {
                 healthy_since = None;
                 progress::set_status(problems[0].clone());
+                if let Some(client) = &mut checker.client {
+                    shortages.show(client);
+                }
             }
             std::thread::park_timeout(POLL_PAUSE);
         }

@@ -13,6 +13,7 @@ use gofka_core::error::ErrorCode;
 
 use super::throttle::Throttle;
 use crate::move_progress::MoveProgress;
+use crate::shortage_notes::ShortageNotes;
 use crate::{Interrupt, Output, Stop, say};
 
 const POLL_PAUSE: Duration = Duration::from_millis(300);
@@ -93,12 +94,14 @@ pub(crate) fn run(
 
 fn follow(client: &mut Client, plan: &impl Moves, interrupt: &Interrupt) -> Result<(), Stop> {
     let mut bar = MoveProgress::start();
+    let mut shortages = ShortageNotes::start();
     let (mut failing_since, mut ended_since) = (None, None);
     while !interrupt.is_received() {
         match plan.progress(client) {
             Ok(Progress::Running(moves)) => {
                 (failing_since, ended_since) = (None, None);
                 bar.update(&moves, 0);
+                shortages.show(client);
             }
             Ok(Progress::Ended { missed }) if missed.is_empty() => return Ok(()),
             Ok(Progress::Ended { missed }) => {
