@@ -11,8 +11,8 @@ const QUEUED_MAX: usize = 64;
 #[derive(Debug)]
 pub struct DrainRequest {
     pub partitions: Vec<PartitionId>,
-    /// Gets whether the followers have the acknowledged records of all of them.
-    pub done: oneshot::Sender<bool>,
+    /// Gets those whose followers still lack acknowledged records.
+    pub done: oneshot::Sender<Vec<PartitionId>>,
 }
 
 /// Has no receiver until the broker runs.
@@ -28,13 +28,13 @@ impl DrainRequests {
         receiver
     }
 
-    /// Returns false if the broker still leads, and has records that its followers lack.
-    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) -> bool {
-        let Some(broker) = self.broker.lock().clone() else { return true };
+    /// Returns the partitions that the broker still leads, and whose followers lack records.
+    pub(crate) async fn drain(&self, partitions: Vec<PartitionId>) -> Vec<PartitionId> {
+        let Some(broker) = self.broker.lock().clone() else { return Vec::new() };
         let (done, is_done) = oneshot::channel();
 
         // A broker that stops drops the request.
         let _ = broker.send(DrainRequest { partitions, done }).await;
-        is_done.await.unwrap_or(true)
+        is_done.await.unwrap_or_default()
     }
 }

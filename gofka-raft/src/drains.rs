@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 
@@ -25,10 +25,12 @@ pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(6);
 pub(crate) struct Drained {
     asked: BTreeSet<(NodeId, PartitionId)>,
     waited: Duration,
+    /// The partitions whose followers still lack records.
+    pub(crate) undrained: BTreeSet<PartitionId>,
 }
 
 /// The partitions that each leader has to drain.
-pub(crate) type Undrained = BTreeMap<NodeId, Vec<PartitionId>>;
+pub(crate) type Unasked = BTreeMap<NodeId, Vec<PartitionId>>;
 
 impl Drained {
     /// The partitions whose leaders the `records` of `request` replace, and that are not asked yet.
@@ -37,8 +39,8 @@ impl Drained {
         request: &Request,
         image: &MetadataImage,
         records: &[MetadataRecord],
-    ) -> Undrained {
-        let mut missing = Undrained::new();
+    ) -> Unasked {
+        let mut missing = Unasked::new();
         if !replaces_live_leaders(request) || self.waited >= DRAIN_TIMEOUT {
             return missing;
         }
@@ -57,26 +59,24 @@ impl Drained {
         missing
     }
 
-    /// Fails if a leader says that its followers still lack records. It then keeps its partitions.
-    pub(crate) async fn wait_for(
-        &mut self,
-        node: &Node,
-        missing: Undrained,
-    ) -> Result<(), ApiError> {
+    /// Asks the leaders, and notes the partitions that they could not drain.
+    pub(crate) async fn wait_for(&mut self, node: &Node, missing: Unasked) {
         let began = node.now();
-        let asked = missing.into_iter().map(|(leader, partitions)| ask(node, leader, partitions));
-
         let left = DRAIN_TIMEOUT.saturating_sub(self.waited);
-        if let Ok(responses) = tokio::time::timeout(left, try_join_all(asked)).await {
-            responses?;
-        } else {
-            tracing::warn!(
-                "replacing a leader that has not responded, so records with acks=1 may be lost"
-            );
-        }
+        let asked = missing
+            .into_iter()
+            .map(|(leader, partitions)| tokio::time::timeout(left, ask(node, leader, partitions)));
 
+        for response in join_all(asked).await {
+            let Ok(undrained) = response else {
+                tracing::warn!(
+                    "replacing a leader that has not responded, so records with acks=1 may be lost"
+                );
+                continue;
+            };
+            self.undrained.extend(undrained);
+        }
         self.waited += node.now().since(began);
-        Ok(())
     }
 }
 
@@ -92,30 +92,35 @@ const fn replaces_live_leaders(request: &Request) -> bool {
     )
 }
 
-async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Result<(), ApiError> {
-    if may_replace(node, leader, partitions).await {
-        return Ok(());
-    }
-
-    let why = format!(
-        "No leader was changed, because the followers of node {leader} still lack records that \
-         were written with acks=1. Try again when they have caught up."
-    );
-    tracing::info!("{why}");
-    Err(ApiError::new(ErrorCode::OperationNotAttempted, why))
-}
-
-/// A leader that cannot be reached may have failed, and must be replaceable.
-async fn may_replace(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> bool {
+/// Returns the partitions that must keep their leader. A leader that cannot be reached may have
+/// failed, and must be replaceable.
+async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Vec<PartitionId> {
     if leader == node.id {
         return node.handovers.drains.drain(partitions).await;
     }
-    let Some(member) = node.member(leader) else { return true };
+    let Some(member) = node.member(leader) else { return Vec::new() };
 
     let call = node.peers.call(leader, &member, PeerApi::Drain, &partitions, DRAIN_TIMEOUT);
-    let Ok(Ok(is_drained)) = call.await else {
+    let Ok(Ok(undrained)) = call.await else {
         tracing::debug!(%leader, "the leader has not confirmed that it has drained its partitions");
-        return true;
+        return Vec::new();
     };
-    is_drained
+    undrained
+}
+
+/// Refuses a `record` that gives one of the `undrained` partitions another leader.
+pub(crate) fn check(
+    undrained: &BTreeSet<PartitionId>,
+    record: &MetadataRecord,
+) -> Result<(), ApiError> {
+    if let MetadataRecord::PartitionChange { topic, index, change } = record
+        && let Some(Some(_)) = change.leader
+        && undrained.contains(&(*topic, *index))
+    {
+        let why = "The leader was not changed, because its followers still lack records that were \
+                   written with acks=1. Try again when they have caught up.";
+        return Err(ApiError::new(ErrorCode::OperationNotAttempted, why));
+    }
+
+    Ok(())
 }

@@ -17,7 +17,7 @@ use openraft::error::ClientWriteError;
 use tokio::sync::Mutex;
 
 use crate::decisions::{Decision, Environment};
-use crate::drains::Drained;
+use crate::drains::{self, Drained};
 use crate::image::MetadataImage;
 use crate::long_work;
 use crate::network::Refusal;
@@ -191,23 +191,27 @@ impl Proposer {
                     Latest::Applied => Box::new(MetadataImage::clone(&node.image())),
                     Latest::Unknown => self.latest_image().await.ok_or(NotDecided::NotLeader)?,
                 };
-                let Decision { records, answer } = self.decide(request, &image);
-                let undrained = drained.take_missing(request, &image, &records);
-                if records.is_empty() || !undrained.is_empty() {
+                let Decision { records, answer } = self.decide(request, &image, &drained);
+                let unasked = drained.take_missing(request, &image, &records);
+                // Requests with a result for each partition have left those partitions out.
+                let allowed =
+                    records.iter().try_for_each(|it| drains::check(&drained.undrained, it));
+                if records.is_empty() || !unasked.is_empty() || allowed.is_err() {
                     let end = image.offset;
                     let is_certain = pending.in_flight == 0;
                     pending.latest =
                         if is_certain { Latest::Applied } else { Latest::Proposed(image) };
                     drop(pending);
-                    if !undrained.is_empty() {
-                        drained.wait_for(node, undrained).await.map_err(NotDecided::Refused)?;
+                    allowed.map_err(NotDecided::Refused)?;
+                    if !unasked.is_empty() {
+                        drained.wait_for(node, unasked).await;
                         continue;
                     }
 
                     let decided = if is_certain {
                         Some((answer, end))
                     } else {
-                        self.decide_on_applied(request, end).await?
+                        self.decide_on_applied(request, end, &drained).await?
                     };
                     if let Some(decided) = decided {
                         let leads = node.still_leads(term).await;
@@ -274,17 +278,27 @@ impl Proposer {
         &self,
         request: &Request,
         end: Offset,
+        drained: &Drained,
     ) -> Result<Option<(Response, Offset)>, NotDecided> {
         let applied = tokio::time::timeout(APPLY_TIMEOUT, self.node.applied(end)).await;
         applied.map_err(|_| NotDecided::NotLeader)?;
         let image = self.node.image();
-        let Decision { records, answer } = self.decide(request, &image);
+        let Decision { records, answer } = self.decide(request, &image, drained);
         Ok(records.is_empty().then_some((answer, image.offset)))
     }
 
-    fn decide(&self, request: &Request, image: &MetadataImage) -> Decision<Response> {
-        let environment =
-            Environment { fixed: &self.fixed, node: self.node.id, new_id: &*self.new_id };
+    fn decide(
+        &self,
+        request: &Request,
+        image: &MetadataImage,
+        drained: &Drained,
+    ) -> Decision<Response> {
+        let environment = Environment {
+            fixed: &self.fixed,
+            node: self.node.id,
+            new_id: &*self.new_id,
+            undrained: &drained.undrained,
+        };
         long_work::run(image.partition_count(), || request.decide(image, environment))
     }
 }

@@ -83,7 +83,7 @@ fn changed(
     let mut revision = rules.revise(partition);
     revision.next.isr = isr;
     revision.confirmed_by = Some(sender);
-    Ok(revision.record(topic.id, wanted.index))
+    environment.check_drained(revision.record(topic.id, wanted.index))
 }
 
 fn check_epochs(

@@ -78,7 +78,8 @@ fn elect(
     let rules = Rules::of(image, environment, name);
     let mut revision = rules.revise(now);
     revision.election = election;
-    revision.record(topic.id, partition.partition).ok_or_else(|| ApiError::new(code, why))
+    let record = environment.check_drained(revision.record(topic.id, partition.partition))?;
+    record.ok_or_else(|| ApiError::new(code, why))
 }
 
 /// Gives at most `most` partitions back to their preferred leaders where these are in sync. Returns

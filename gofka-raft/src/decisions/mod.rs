@@ -55,11 +55,14 @@ mod topics_tests;
 mod trust;
 mod users;
 
+use std::collections::BTreeSet;
+
 use gofka_core::config::StaticConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 
-use crate::image::MetadataImage;
+use crate::drains;
+use crate::image::{MetadataImage, PartitionId};
 use crate::record::MetadataRecord;
 
 pub(crate) use acls::{create_acls, delete_acls};
@@ -140,9 +143,25 @@ pub struct Environment<'a> {
     pub fixed: &'a StaticConfig,
     /// Generates a random id.
     pub new_id: &'a dyn Fn() -> Uuid,
+    /// Partitions that keep their leaders, because their followers lack records (see `drains.rs`).
+    pub undrained: &'a BTreeSet<PartitionId>,
 }
 
-impl Environment<'_> {
+impl<'a> Environment<'a> {
+    /// One in which each leader may be replaced.
+    pub const fn new(node: NodeId, fixed: &'a StaticConfig, new_id: &'a dyn Fn() -> Uuid) -> Self {
+        Self { node, fixed, new_id, undrained: const { &BTreeSet::new() } }
+    }
+
+    /// Refuses a change that would replace the leader of an undrained partition.
+    fn check_drained(
+        &self,
+        record: Option<MetadataRecord>,
+    ) -> Result<Option<MetadataRecord>, ApiError> {
+        record.iter().try_for_each(|record| drains::check(self.undrained, record))?;
+        Ok(record)
+    }
+
     /// A random number. A counter that skips it does not repeat itself after a rollback.
     fn random(&self) -> u32 {
         // The multiplier also spreads the consecutive ids of tests and of the simulator.

@@ -62,7 +62,7 @@ fn reassign(
         }
         None => call_off(&mut revision, now, &wanted.partition, rules.allow_unclean())?,
     }
-    Ok(revision.record(topic.id, *index))
+    environment.check_drained(revision.record(topic.id, *index))
 }
 
 fn without(nodes: &[NodeId], others: &[NodeId]) -> Vec<NodeId> {

@@ -118,7 +118,7 @@ impl Cluster {
             self.ids.set(self.ids.get() + 1);
             Uuid::from_u128(self.ids.get())
         };
-        let environment = Environment { node: NodeId(0), fixed: &self.fixed, new_id: &new_id };
+        let environment = Environment::new(NodeId(0), &self.fixed, &new_id);
         let Decision { records, answer } = decide(&self.image, environment);
         for record in &records {
             self.image.replay(record).unwrap();

@@ -42,10 +42,15 @@ async fn an_election_and_a_reassignment_wait_for_the_leader() {
 
     let leader = nodes.iter().find(|node| node.controller.node() == first).unwrap();
     let mut requests = leader.controller.handovers().drain_requests();
-    let refuse = async { requests.recv().await.unwrap().done.send(false).unwrap() };
-    let (refused, ()) =
-        tokio::join!(controller.elect_leaders(ElectionKind::Preferred, None), refuse);
-    assert_eq!(refused.unwrap_err().code, ErrorCode::OperationNotAttempted);
+    let refuse = async {
+        let request = requests.recv().await.unwrap();
+        request.done.send(request.partitions).unwrap();
+    };
+    let both = vec![partition.clone(), TopicPartition::new("t", 1)];
+    let (results, ()) =
+        tokio::join!(controller.elect_leaders(ElectionKind::Preferred, Some(both)), refuse);
+    let codes = results.unwrap().into_iter().map(|(_, result)| result.unwrap_err().code);
+    assert!(codes.eq([ErrorCode::OperationNotAttempted, ErrorCode::UnknownTopicOrPartition]));
     assert_eq!(state().leader, Some(first));
 
     let elect = controller.elect_leaders(ElectionKind::Preferred, None);
@@ -63,7 +68,7 @@ async fn an_election_and_a_reassignment_wait_for_the_leader() {
         };
         assert_eq!((request.partitions.len(), state().leader), (1, Some(old)));
 
-        request.done.send(true).unwrap();
+        request.done.send(Vec::new()).unwrap();
         change.await;
         assert_eq!(state().leader, Some(new));
     }

@@ -106,8 +106,7 @@ impl Job {
         let raft_dir = Some(own_raft_dir).filter(|dirs| !dirs.is_empty());
         let raft_dir = raft_dir.map(|dir| open(&dir, node, Some(&cluster_id))).transpose()?;
 
-        let environment =
-            Environment { node, fixed: &config.fixed, new_id: &gofka_storage::new_id };
+        let environment = Environment::new(node, &config.fixed, &gofka_storage::new_id);
         let mut image =
             restored_metadata(&self.backup.snapshot.image, self.backup.digest, environment);
         self.settings.apply(&mut image, &config.log_dirs[0])?;

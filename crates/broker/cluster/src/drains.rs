@@ -1,4 +1,4 @@
-//! Drains partitions whose leadership is about to end, and warns if that was not possible.
+//! Drains partitions whose leadership the controller is about to end.
 //!
 //! `lifecycle.rs` owns the task that serves the controller's requests.
 
@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use gofka_node::log;
 use gofka_raft::{Controller, DRAIN_TIMEOUT, DrainRequest};
-use gofka_replicas::partition::{Draining, Partition, Partitions};
+use gofka_replicas::partition::{Draining, Partitions};
 
 /// For the response to reach the controller, and for its decision to be committed.
 const MARGIN: Duration = Duration::from_secs(1);
@@ -39,8 +38,9 @@ async fn serve(request: DrainRequest, partitions: &Partitions) {
 
     let handed_over = async {
         let mut drains = Draining::all(led, DRAIN_TIMEOUT.saturating_sub(MARGIN)).await;
+        let pending = drains.iter().filter(|drain| drain.is_pending());
         // The controller may have given up.
-        let _ = request.done.send(!drains.iter().any(Draining::is_pending));
+        let _ = request.done.send(pending.map(|drain| drain.partition().id()).collect());
 
         let mut images = partitions.applied();
         loop {
@@ -51,15 +51,4 @@ async fn serve(request: DrainRequest, partitions: &Partitions) {
         }
     };
     drop(tokio::time::timeout(DRAIN_TIMEOUT + MARGIN, handed_over).await);
-}
-
-pub(super) async fn drain_or_warn(led: Vec<Arc<Partition>>, limit: Duration) -> Vec<Draining> {
-    let drains = Draining::all(led, limit).await;
-
-    for drain in drains.iter().filter(|drain| drain.is_pending()) {
-        log::warn!(partition = %drain.partition().name(),
-            "handing the partition over before all in-sync replicas have the records that were \
-             written with acks=1, so the next leader may lack them; acks=all prevents that");
-    }
-    drains
 }

@@ -14,7 +14,7 @@ use gofka_core::ids::NodeId;
 use gofka_node::log;
 use gofka_node::tasks::Tasks;
 use gofka_raft::{BrokerEpoch, BrokerHeartbeat, BrokerHeartbeatResult, Controller, MetadataImage};
-use gofka_replicas::partition::Partitions;
+use gofka_replicas::partition::{Draining, Partitions};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -107,7 +107,12 @@ impl Lifecycle {
         }
 
         let with_successor = led_where(&self.partitions, |partition| partition.isr.len() > 1);
-        let _drains = drains::drain_or_warn(with_successor, DRAIN_LIMIT).await;
+        let drains = Draining::all(with_successor, DRAIN_LIMIT).await;
+        for drain in drains.iter().filter(|drain| drain.is_pending()) {
+            log::warn!(partition = %drain.partition().name(),
+                "handing the partition over before all in-sync replicas have the records that \
+                 were written with acks=1, so the next leader may lack them; acks=all prevents that");
+        }
 
         let left = async {
             loop {

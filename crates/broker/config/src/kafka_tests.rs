@@ -117,8 +117,8 @@ fn is_taken(of: &str, name: &str, value: &str) -> bool {
     };
     let changes = vec![(name.to_owned(), AlterOp::Set, Some(value.to_owned()))];
     let resource = ConfigResource { kind, name: "a".to_owned() };
-    let environment =
-        Environment { node: NodeId(0), fixed: &StaticConfig::default(), new_id: &Uuid::nil };
+    let fixed = StaticConfig::default();
+    let environment = Environment::new(NodeId(0), &fixed, &Uuid::nil);
     let change = [ConfigAlteration::Incremental { resource, changes }];
     let decision = alter_configs(&MetadataImage::default(), environment, &change, true);
     let answer = decision.answer[0].as_ref();

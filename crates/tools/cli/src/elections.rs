@@ -36,11 +36,7 @@ pub(crate) fn elect(
         .with_topic_partitions(Some(topics.collect()))
         .with_timeout_ms(CHANGE_MS);
     let response = client.send_to_controller(2, &request, |response| vec![response.error_code])?;
-
-    // Only the partitions have the message of the request's error.
-    let mut results = response.replica_election_results.iter().flat_map(|it| &it.partition_result);
-    let message = results.next().and_then(|result| result.error_message.as_ref());
-    check_operation(Operation::Alter, "the election", response.error_code, message)?;
+    check_operation(Operation::Alter, "the election", response.error_code, None)?;
     first_errors(response.replica_election_results.iter().flat_map(|topic| {
         // The partition may have got its leader in the meantime.
         let needless = ErrorCode::ElectionNotNeeded.code();

@@ -78,6 +78,7 @@ impl Drop for Draining {
 #[cfg(test)]
 mod tests {
     use gofka_core::error::ErrorCode;
+    use gofka_core::ids::NodeId;
 
     use super::*;
     use crate::partition::AppendOptions;
@@ -111,6 +112,27 @@ mod tests {
         assert_eq!(append(1), Err(ErrorCode::NotLeaderOrFollower));
         drop(drain);
         append(1).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_drain_ends_although_too_few_replicas_are_in_sync_to_commit() {
+        let (mut leader, follower) = pair("page-cache", &BOTH).await;
+        leader.register(&[NodeId(9)]).await;
+        let add_eligible = |image: &mut gofka_raft::PartitionImage| {
+            image.replicas.push(NodeId(9));
+            image.elr = vec![NodeId(9)];
+        };
+        leader.change(0, add_eligible).await;
+        let partition = leader.partition(0);
+        partition.append(batch(1), AppendOptions::client(NOW, true).with_acks(1)).unwrap();
+
+        let drain = Draining::begin(partition.clone());
+        assert!(!drain.is_complete());
+        for _ in 0..2 {
+            fetch(&leader, &follower).await;
+        }
+        assert_eq!(partition.high_watermark(), Offset::ZERO);
+        assert!(drain.is_complete());
     }
 
     #[tokio::test]

@@ -106,11 +106,7 @@ impl Clusters for Connections<'_> {
     fn change(&mut self, change: Change) -> Call<'_, Result<Vec<String>, Unread>> {
         let run = self.run;
         let before = run.image();
-        let environment = Environment {
-            node: run.node(),
-            fixed: &run.options.config.fixed,
-            new_id: &Uuid::new_v4,
-        };
+        let environment = Environment::new(run.node(), &run.options.config.fixed, &Uuid::new_v4);
         let tried = change_mirror(&before, environment, &run.name, &change);
         Box::pin(async move {
             let mut answer = tried.answer;

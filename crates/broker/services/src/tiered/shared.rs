@@ -209,7 +209,7 @@ impl Shared {
 
     pub(super) fn environment(&self) -> Environment<'_> {
         let (node, fixed) = (self.options.partitions.node(), &self.options.config.fixed);
-        Environment { node, fixed, new_id: &gofka_storage::new_id }
+        Environment::new(node, fixed, &gofka_storage::new_id)
     }
 
     /// Has the controller make one change.

@@ -73,7 +73,8 @@ impl Target {
         decide: impl FnOnce(&MetadataImage, Environment<'_>) -> Decision<T>,
     ) -> T {
         let new_id = &|| self.new_id();
-        let environment = Environment { node: NodeId(0), fixed: &StaticConfig::default(), new_id };
+        let fixed = StaticConfig::default();
+        let environment = Environment::new(NodeId(0), &fixed, new_id);
         let decision = decide(&self.image, environment);
         for record in &decision.records {
             self.replay(record);

@@ -78,7 +78,7 @@ impl Target {
 
     fn change(&mut self, change: &Change) {
         let (fixed, new_id) = (&StaticConfig::default(), &Uuid::max);
-        let environment = Environment { node: NodeId(0), fixed, new_id };
+        let environment = Environment::new(NodeId(0), fixed, new_id);
         let decision = decisions::change_mirror(&self.image, environment, MIRROR, change);
         self.replay(decision).expect("the controller accepts it");
     }

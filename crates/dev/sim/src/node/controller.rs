@@ -205,7 +205,7 @@ pub(crate) struct DecisionInputs {
 
 impl DecisionInputs {
     pub(crate) fn environment<'a>(&'a self, new_id: &'a dyn Fn() -> Uuid) -> Environment<'a> {
-        Environment { node: self.node, fixed: &self.fixed, new_id }
+        Environment::new(self.node, &self.fixed, new_id)
     }
 }
 

@@ -54,7 +54,7 @@ pub(super) fn restore(outside: &Outside, site: &Site) -> Option<Site> {
     let batches = blocks.flat_map(|block| split(block.bytes).expect("batches")).collect();
     let (fixed, new_id) = (&StaticConfig::default(), &Uuid::nil);
     let mut image =
-        restored_metadata(&old, digest(backup), Environment { node: NodeId(0), fixed, new_id });
+        restored_metadata(&old, digest(backup), Environment::new(NodeId(0), fixed, new_id));
     image.cluster_id = format!("restored-{}", outside.now.0 % 1_000_000).into();
     Arc::make_mut(&mut image.bucket).location = location(site.store());
     Some(Site::start(outside, image, (stored.end, batches), &outside.backed_up[&backup.taken_at]))

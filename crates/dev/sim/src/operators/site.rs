@@ -87,7 +87,8 @@ fn decide<T>(
     decision: impl FnOnce(&MetadataImage, Environment<'_>) -> Decision<T>,
 ) -> T {
     let new_id = || Uuid::from_u128(process.random().into());
-    let environment = Environment { node: NODE, fixed: &StaticConfig::default(), new_id: &new_id };
+    let fixed = StaticConfig::default();
+    let environment = Environment::new(NODE, &fixed, &new_id);
     let Decision { records, answer } = decision(image, environment);
     for record in &records {
         image.replay(record).expect("a decision fits its image");
