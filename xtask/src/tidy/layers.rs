@@ -215,7 +215,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         &["core", "auth", "balance", "groups", "mirror", "raft", "registry", "storage", "tiered"],
         NETWORK,
     ),
-    ("gofka-node-sim", &["core", "client", "sim-preload"], &[]),
+    ("gofka-node-sim", &["core", "wire", "client", "sim-preload"], &[]),
     ("gofka-sim-preload", &[], &[]),
     ("compat-tests", &[], &[]),
 ];

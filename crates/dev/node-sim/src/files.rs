@@ -12,6 +12,8 @@ use fastrand::Rng;
 
 use crate::machine::{DIRECTORY, run_tool};
 
+const DISK_BYTES: u64 = 4 << 30;
+
 pub(crate) fn log_dir(node: usize) -> String {
     format!("{DIRECTORY}/data-{node}")
 }
@@ -41,6 +43,33 @@ pub(crate) fn bucket_url() -> String {
 pub(crate) fn has_backup() -> Result<bool> {
     let objects = if bucket().exists() { files_below(&bucket())? } else { Vec::new() };
     Ok(objects.iter().any(|object| object.extension().is_some_and(|kind| kind == "backup")))
+}
+
+pub(crate) fn set_store_read_only(is_read_only: bool) -> Result<()> {
+    let bucket = bucket().display().to_string();
+    if !is_read_only {
+        return run_tool("umount", &["--lazy", &bucket]);
+    }
+
+    fs::create_dir_all(&bucket)?;
+    run_tool("mount", &["--bind", "--read-only", &bucket, &bucket])
+}
+
+/// Gives the node a file system of its own, which can then fill up.
+pub(crate) fn create_disk(node: usize) -> Result<()> {
+    let (log_dir, size) = (log_dir(node), format!("size={DISK_BYTES}"));
+
+    fs::create_dir(&log_dir)?;
+    run_tool("mount", &["-t", "tmpfs", "-o", &size, "disk", &log_dir])
+}
+
+pub(crate) fn limit_space(node: usize, free_bytes: Option<u64>) -> Result<()> {
+    let log_dir = log_dir(node);
+    let space = rustix::fs::statvfs(&log_dir)?;
+    let used = (space.f_blocks - space.f_bfree) * space.f_frsize;
+
+    let size = free_bytes.map_or(DISK_BYTES, |free| used + free);
+    run_tool("mount", &["-o", &format!("remount,size={size}"), &log_dir])
 }
 
 pub(crate) fn copy_path(node: usize) -> String {

@@ -50,6 +50,9 @@ struct Arguments {
     /// them, or of those that are named
     #[arg(long, value_name = "NAME", num_args = 0..)]
     mutations: Option<Vec<String>>,
+    /// Check that each mutation with a test makes that test fail, or each one that is named
+    #[arg(long, value_name = "NAME", num_args = 0.., conflicts_with = "mutations")]
+    mutation_tests: Option<Vec<String>>,
     /// Be the client of this seed
     #[arg(long, hide = true)]
     client: Option<u64>,
@@ -78,11 +81,15 @@ pub fn run() -> Result<ExitCode> {
         return Ok(if result.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
     }
 
+    if let Some(names) = &arguments.mutation_tests {
+        return Ok(exit_code(mutations::run_tests(names)?));
+    }
+
     machine::isolate()?;
     if let Some(names) = &arguments.mutations {
         let binary = arguments.binary.map_or_else(mutations::build, Ok)?;
         let missed = mutations::find(names, &arguments.seeds, &Programs::find(Some(&binary))?)?;
-        return Ok(if missed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+        return Ok(exit_code(missed));
     }
 
     let programs = Programs::find(arguments.binary.as_deref())?;
@@ -101,5 +108,9 @@ pub fn run() -> Result<ExitCode> {
     }
 
     println!("{} seeds, of which {failed} failed", seeds.len());
-    Ok(if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(exit_code(failed))
+}
+
+fn exit_code(failures: usize) -> ExitCode {
+    if failures == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 use crate::process::Programs;
 use crate::scenario::Scenario;
-use crate::world;
+use crate::world::{self, Violation};
 
 /// Its value is the name of the mutation that is on.
 pub(crate) const VARIABLE: &str = "SIMULATION_MUTATION";
@@ -25,6 +25,9 @@ struct Mutation {
     /// Seeds without these workloads and faults are left out, to save time.
     #[serde(default)]
     needs: Vec<String>,
+    /// No seed can find it, because it needs a setup or a fault that the simulator lacks. This test
+    /// of the workspace finds it instead.
+    test: Option<String>,
     edits: Vec<Edit>,
 }
 
@@ -67,6 +70,21 @@ fn project() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
+fn copy() -> PathBuf {
+    project().join("target/mutations")
+}
+
+/// The mutations with these `names`, or all.
+fn named(names: &[String]) -> Result<BTreeMap<String, Mutation>> {
+    let mut mutations = all()?;
+    for name in names {
+        ensure!(mutations.contains_key(name), "mutations.toml has no mutation {name}");
+    }
+
+    mutations.retain(|name, _| names.is_empty() || names.contains(name));
+    Ok(mutations)
+}
+
 /// The new text of each file that has a mutation.
 fn mutated_files() -> Result<BTreeMap<PathBuf, String>> {
     let mut files = BTreeMap::new();
@@ -85,7 +103,7 @@ fn mutated_files() -> Result<BTreeMap<PathBuf, String>> {
 
 /// Builds the binary in `target/mutations`. A later call builds only what has changed.
 pub(crate) fn build() -> Result<PathBuf> {
-    let copy = project().join("target/mutations");
+    let copy = copy();
     let mut mutated = mutated_files()?;
 
     let mut git = Command::new("git");
@@ -109,39 +127,76 @@ pub(crate) fn build() -> Result<PathBuf> {
     }
 
     let mut cargo = Command::new("cargo");
-    cargo.args(["build", "--bin=gofka", "--target-dir=target"]).current_dir(&copy);
+    cargo.args(["build", "--workspace", "--bin=gofka", "--target-dir=target"]).current_dir(&copy);
     ensure!(cargo.status().context("cannot run cargo")?.success(), "the mutations do not compile");
     Ok(copy.join("target/debug/gofka"))
 }
 
-/// Prints the first seed that finds each of the `names`, or of all mutations. Returns how many were
-/// not found.
+/// Prints the first seed that finds each of the `names`, or of all mutations without a test.
+/// Returns how many were not found.
 pub(crate) fn find(names: &[String], seeds: &Range<u64>, programs: &Programs) -> Result<usize> {
-    let mut mutations = all()?;
-    for name in names {
-        ensure!(mutations.contains_key(name), "mutations.toml has no mutation {name}");
-    }
-    mutations.retain(|name, _| names.is_empty() || names.contains(name));
-
     let mut missed = 0;
-    for (name, mutation) in mutations {
-        let mutated = Programs { mutation: Some(name.clone()), ..programs.clone() };
-        let finding = Scenario::seeds_with(seeds.clone(), &mutation.needs)
-            .find_map(|seed| Some((seed, world::run(seed, &mutated, false).err()?)));
-
-        let Some((seed, error)) = finding else {
-            println!("{name}: NOT FOUND");
-            missed += 1;
+    for (name, mutation) in named(names)? {
+        if names.is_empty() && mutation.test.is_some() {
             continue;
-        };
-        if let Err(error) = world::run(seed, programs, false) {
-            println!("{name}: seed {seed} FAILS without it too: {error:#}");
-            missed += 1;
-        } else {
-            println!("{name}: seed {seed}: {}", format!("{error:#}").replace('\n', " "));
         }
+
+        let seeds = Scenario::seeds_with(seeds.clone(), &mutation.needs);
+        missed += usize::from(!find_one(&name, seeds, programs)?);
     }
     Ok(missed)
+}
+
+fn find_one(name: &str, seeds: impl Iterator<Item = u64>, programs: &Programs) -> Result<bool> {
+    let mutated = Programs { mutation: Some(name.to_owned()), ..programs.clone() };
+
+    for seed in seeds {
+        let Err(error) = world::run(seed, &mutated, false) else { continue };
+        let violation: Violation =
+            error.downcast().with_context(|| format!("{name}: seed {seed}"))?;
+
+        match world::run(seed, programs, false) {
+            Ok(_) => {
+                println!("{name}: seed {seed}: {}", violation.to_string().replace('\n', " "));
+                return Ok(true);
+            }
+            Err(error) => println!("{name}: seed {seed} FAILS without it too: {error:#}"),
+        }
+    }
+
+    println!("{name}: NOT FOUND");
+    Ok(false)
+}
+
+/// Checks that the test of each of the `names`, or of all mutations, fails only with the mutation.
+/// Returns how many were not found.
+pub(crate) fn run_tests(names: &[String]) -> Result<usize> {
+    build()?;
+
+    let mut missed = 0;
+    for (name, mutation) in named(names)? {
+        let Some(test) = mutation.test else { continue };
+
+        if !passes(&test, "")? {
+            println!("{name}: {test} FAILS without it too");
+        } else if passes(&test, &name)? {
+            println!("{name}: NOT FOUND by {test}");
+        } else {
+            println!("{name}: {test}");
+            continue;
+        }
+        missed += 1;
+    }
+    Ok(missed)
+}
+
+fn passes(test: &str, mutation: &str) -> Result<bool> {
+    let mut cargo = Command::new("cargo");
+    cargo.args(["test", "--workspace", "--exclude=gofka-bench", "--lib", "--test=*"]);
+    cargo.args(["--target-dir=target", "--", "--exact", test]);
+    cargo.env(VARIABLE, mutation).current_dir(copy());
+
+    Ok(cargo.output().context("cannot run cargo")?.status.success())
 }
 
 #[cfg(test)]

@@ -47,12 +47,19 @@ pub(crate) enum Workload {
     Transactions,
     /// Of the transactions.
     Backups,
-    Group,
+    Group(Protocol),
     Queue,
     Compaction,
     Retention,
     Elections,
     Moves,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protocol {
+    Classic,
+    Consumer,
+    Streams,
 }
 
 /// A node has one fault at a time.
@@ -77,6 +84,10 @@ pub(crate) enum Fault {
     SlowDisk(u64),
     /// No sync ends before this time.
     HungDisk(Duration),
+    /// Its disk has only this many free bytes left.
+    FullDisk(u64),
+    /// The object store refuses all writes, from any node.
+    StoreOutage,
     /// Each step of a thread takes this long.
     SlowCpu(Duration),
 }
@@ -101,14 +112,15 @@ pub(crate) struct Change {
     pub(crate) begins: bool,
 }
 
-const WORKLOADS: [Workload; 12] = [
+const PROTOCOLS: [Protocol; 3] = [Protocol::Classic, Protocol::Consumer, Protocol::Streams];
+/// Apart from the group.
+const WORKLOADS: [Workload; 11] = [
     Workload::Consumers,
     Workload::Topics,
     Workload::Schemas,
     Workload::Tiering,
     Workload::Transactions,
     Workload::Backups,
-    Workload::Group,
     Workload::Queue,
     Workload::Compaction,
     Workload::Retention,
@@ -119,7 +131,7 @@ const WORKLOADS: [Workload; 12] = [
 /// [`Scenario::add_faults`] chooses the numbers.
 const SLOWDOWNS: [Fault; 3] =
     [Fault::SlowLink(0), Fault::SlowDisk(0), Fault::SlowCpu(Duration::ZERO)];
-const FAILURES: [Fault; 11] = [
+const FAILURES: [Fault; 13] = [
     Fault::Restart(Restart::Stop),
     Fault::Restart(Restart::Kill),
     Fault::Restart(Restart::PowerCut),
@@ -131,6 +143,8 @@ const FAILURES: [Fault; 11] = [
     Fault::OneWayCut(0),
     Fault::LateBytes(0),
     Fault::HungDisk(Duration::ZERO),
+    Fault::FullDisk(0),
+    Fault::StoreOutage,
 ];
 
 impl Scenario {
@@ -152,7 +166,8 @@ impl Scenario {
 
         let kinds = match load {
             Load::Light => {
-                let chosen = WORKLOADS.into_iter().filter(|_| random.u8(..5) < 2);
+                let group = Workload::Group(PROTOCOLS[random.usize(..PROTOCOLS.len())]);
+                let chosen = WORKLOADS.into_iter().chain([group]).filter(|_| random.u8(..5) < 2);
                 scenario.workloads = chosen.collect();
                 if scenario.has(Workload::Backups) && !scenario.has(Workload::Transactions) {
                     scenario.workloads.retain(|workload| *workload != Workload::Backups);
@@ -180,6 +195,10 @@ impl Scenario {
 
     pub(crate) fn has(&self, workload: Workload) -> bool {
         self.workloads.contains(&workload)
+    }
+
+    pub(crate) fn has_store(&self) -> bool {
+        self.has(Workload::Backups) || self.has(Workload::Tiering)
     }
 
     /// Whether a node can fail, and not only be slow.
@@ -217,10 +236,13 @@ impl Scenario {
                 Fault::Restart(Restart::PowerCut | Restart::NewAddress)
                 | Fault::Rollback
                 | Fault::Damage
+                | Fault::StoreOutage
                     if node != self.victim =>
                 {
                     continue;
                 }
+                Fault::StoreOutage if !self.has_store() => continue,
+                Fault::FullDisk(_) => Fault::FullDisk(random.u64(..100_000)),
                 Fault::OneWayCut(_) => Fault::OneWayCut((node + random.usize(1..NODES)) % NODES),
                 Fault::LateBytes(_) => Fault::LateBytes(random.u32(5..50)),
                 Fault::SlowLink(_) if self.load == Load::Light => {

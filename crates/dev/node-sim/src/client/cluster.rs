@@ -65,7 +65,8 @@ pub(super) fn code_of(error: &anyhow::Error) -> Option<ErrorCode> {
 }
 
 pub(super) async fn describe(client: &mut Client, name: &str) -> Result<MetadataResponseTopic> {
-    client.topics(Some(&[name.to_owned()])).await?.pop().context("the topic is missing")
+    let topic = client.topics(Some(&[name.to_owned()])).await?.pop();
+    topic.filter(|topic| !topic.partitions.is_empty()).context("the topic is missing")
 }
 
 pub(super) async fn leader<'a>(

@@ -1,5 +1,5 @@
-//! A compacted topic. **Invariant:** each key has its last acknowledged value or a later one, and a
-//! consumer reaches the end.
+//! A compacted topic. **Invariant:** each key has its last acknowledged value or a later one, the
+//! log start offset stays, and a consumer reaches the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,8 +35,11 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
     }
     settle(time).await;
 
+    let stored = read(VALUES, 0).await;
+    ensure!(stored.start == 0, "the log starts at offset {}", stored.start);
+
     let mut found = BTreeSet::new();
-    for record in read(VALUES, 0).await.records {
+    for record in stored.records {
         let (offset, number) = (record.offset.0, number_of(&record)?);
         let acknowledged = writer.acknowledged.get(&offset).unwrap_or(&number);
         ensure!(

@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use futures_util::future::try_join_all;
 
 use super::cluster::{code_of, connect_to, create_topic, settle};
-use super::reader::{LATEST, follow, list_offset, read};
+use super::reader::{LATEST, follow, list_offset};
 use super::waiting::{LoadTime, attempt, pause_up_to};
 use super::writer::Writer;
 use crate::links::NODES;
@@ -35,9 +35,7 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
     let ((), _, seen) = tokio::try_join!(write, watch, consume)?;
     settle(time).await;
 
-    let stored = read(NEWS, 0).await;
-    writer.compare(0, &stored.numbers()?)?;
-    stored.check_seen(&seen)?;
+    writer.check_stored(&seen).await?;
     Ok(seen.records.len())
 }
 

@@ -52,7 +52,7 @@ async fn run_workload(workload: Workload, scenario: &Scenario, time: LoadTime) -
         Workload::Tiering => tiering::run(time).await,
         Workload::Transactions => transactions::run(time, scenario.has(Workload::Backups)).await,
         Workload::Backups => Ok(0),
-        Workload::Group => group::run(time).await,
+        Workload::Group(protocol) => group::run(protocol, time).await,
         Workload::Queue => queue::run(time, scenario.changes.is_empty()).await,
         Workload::Compaction => compaction::run(time).await,
         Workload::Retention => retention::run(time).await,

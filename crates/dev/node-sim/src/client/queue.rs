@@ -1,7 +1,7 @@
-//! Workers of a share group, which hold jobs for a while and accept them.
+//! Workers of a share group, which hold jobs for a while and accept or reject them.
 //!
 //! **Invariant:** each acknowledged job is delivered, and never again after a confirmed accept.
-//! Without a fault, a worker keeps its locks.
+//! A rejected job reaches the dead-letter topic. Without a fault, a worker keeps its locks.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -23,14 +23,17 @@ use kafka_protocol::messages::{
 };
 
 use super::cluster::{check, connect, create_topic, describe, leader};
+use super::reader::read;
 use super::waiting::{LoadTime, attempt, pause_up_to, retry, until_nodes_have_joined};
 use super::writer::Writer;
 
 pub(super) const JOBS: &str = "jobs";
+const DEAD_LETTERS: &str = "dlq.jobs";
 const GROUP: &str = "workers";
 const WORKERS: usize = 2;
 const GROUP_RESOURCE: i8 = 32;
 const ACCEPT: i8 = 1;
+const REJECT: i8 = 3;
 
 #[derive(Default)]
 struct History {
@@ -38,6 +41,7 @@ struct History {
     written: Option<BTreeSet<i64>>,
     delivered: BTreeSet<i64>,
     accepted: BTreeSet<i64>,
+    rejected: BTreeSet<i64>,
 }
 
 /// A member of the group, with a share session.
@@ -52,6 +56,7 @@ struct Worker {
 pub(super) async fn run(time: LoadTime, has_no_faults: bool) -> Result<usize> {
     until_nodes_have_joined().await;
     create_topic(JOBS, 1, &[("retention.ms", "-1")]).await;
+    create_topic(DEAD_LETTERS, 1, &[("errors.deadletterqueue.group.enable", "true")]).await;
     retry("configure the queue", configure).await;
     let history = RefCell::<History>::default();
 
@@ -68,17 +73,39 @@ pub(super) async fn run(time: LoadTime, has_no_faults: bool) -> Result<usize> {
     };
     tokio::try_join!(write, try_join_all((0..WORKERS).map(|_| work(&history, has_no_faults))))?;
 
-    Ok(history.into_inner().accepted.len())
+    let History { accepted, rejected, .. } = history.into_inner();
+    retry("find the rejected jobs in the dead-letter topic", async || {
+        let lost = &rejected - &dead_letters().await?;
+        ensure!(lost.is_empty(), "it lacks {lost:?}");
+        Ok(())
+    })
+    .await;
+    Ok(accepted.len() + rejected.len())
+}
+
+/// The offsets of the jobs in the dead-letter topic.
+async fn dead_letters() -> Result<BTreeSet<i64>> {
+    let mut jobs = BTreeSet::new();
+    for record in read(DEAD_LETTERS, 0).await.records {
+        let header = record.headers.iter().find(|(name, _)| name == "__dlq.errors.offset");
+        let offset = header.and_then(|(_, value)| value.as_deref());
+        jobs.insert(str::from_utf8(offset.context("a dead letter has no offset")?)?.parse()?);
+    }
+    Ok(jobs)
 }
 
 async fn configure() -> Result<()> {
-    let setting = AlterableConfig::default()
-        .with_name(text("share.auto.offset.reset"))
-        .with_value(Some(text("earliest")));
+    let settings = [
+        ("share.auto.offset.reset", "earliest"),
+        ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
+    ];
+    let settings = settings.map(|(name, value)| {
+        AlterableConfig::default().with_name(text(name)).with_value(Some(text(value)))
+    });
     let group = AlterConfigsResource::default()
         .with_resource_type(GROUP_RESOURCE)
         .with_resource_name(text(GROUP))
-        .with_configs(vec![setting]);
+        .with_configs(settings.into());
     let request = IncrementalAlterConfigsRequest::default().with_resources(vec![group]);
 
     let response = connect().await?.any().send(1, &request).await?;
@@ -101,9 +128,11 @@ async fn work(history: &RefCell<History>, has_no_faults: bool) -> Result<()> {
             history.borrow_mut().delivered.extend(&jobs);
             pause_up_to(1_000).await;
 
-            match attempt(worker.accept(&jobs)).await {
+            let kind = if fastrand::u8(..4) == 0 { REJECT } else { ACCEPT };
+            match attempt(worker.acknowledge(&jobs, kind)).await {
+                Ok(()) if kind == REJECT => history.borrow_mut().rejected.extend(jobs),
                 Ok(()) => history.borrow_mut().accepted.extend(jobs),
-                Err(error) if has_no_faults => return Err(error.context("an accept has failed")),
+                Err(error) if has_no_faults => return Err(error.context("a lock was lost")),
                 Err(_) => break,
             }
         }
@@ -167,7 +196,7 @@ impl Worker {
         Ok(jobs)
     }
 
-    async fn accept(&mut self, jobs: &BTreeSet<i64>) -> Result<()> {
+    async fn acknowledge(&mut self, jobs: &BTreeSet<i64>, kind: i8) -> Result<()> {
         if jobs.is_empty() {
             return Ok(());
         }
@@ -176,7 +205,7 @@ impl Worker {
             AcknowledgementBatch::default()
                 .with_first_offset(*offset)
                 .with_last_offset(*offset)
-                .with_acknowledge_types(vec![ACCEPT])
+                .with_acknowledge_types(vec![kind])
         });
         let partition =
             AcknowledgePartition::default().with_acknowledgement_batches(batches.collect());

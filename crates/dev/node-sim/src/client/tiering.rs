@@ -5,7 +5,7 @@
 use anyhow::Result;
 
 use super::cluster::{create_topic, settle};
-use super::reader::{follow, read};
+use super::reader::follow;
 use super::waiting::{LoadTime, pause_up_to};
 use super::writer::Writer;
 
@@ -34,8 +34,6 @@ pub(super) async fn run(time: LoadTime) -> Result<usize> {
     written?;
     settle(time).await;
 
-    let stored = read(ARCHIVE, 0).await;
-    writer.compare(0, &stored.numbers()?)?;
-    stored.check_seen(&seen)?;
+    writer.check_stored(&seen).await?;
     Ok(writer.acknowledged.len())
 }

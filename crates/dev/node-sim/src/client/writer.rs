@@ -14,6 +14,7 @@ use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 
 use super::cluster::{check, connect, describe, leader};
+use super::reader::{Stored, read};
 use super::waiting::{attempt, pause_up_to};
 
 /// The number of each record of a partition, by its offset. A record has it in its first header.
@@ -55,6 +56,14 @@ impl Writer {
         let earlier = self.acknowledged.insert(offset, number);
         ensure!(earlier.is_none(), "offset {offset} of {} was acknowledged twice", self.name());
         Ok(Some(offset))
+    }
+
+    /// Fails unless the partition has all acknowledged records, and those that a consumer has `seen`.
+    pub(super) async fn check_stored(&self, seen: &Stored) -> Result<()> {
+        let stored = read(self.topic, self.index).await;
+
+        self.compare(0, &stored.numbers()?)?;
+        stored.check_seen(seen)
     }
 
     /// Writes until a record is acknowledged with `acks=all`, which commits all earlier ones.

@@ -13,7 +13,7 @@ use crate::process::Process;
 use crate::scenario::Workload;
 
 /// Few partitions keep a seed quick, and short intervals let it reach expiry and cleaning.
-const SETTINGS: [&str; 8] = [
+const SETTINGS: [&str; 10] = [
     "--offsets.topic.num.partitions=2",
     "--transaction.state.log.num.partitions=2",
     "--share.coordinator.state.topic.num.partitions=2",
@@ -22,6 +22,8 @@ const SETTINGS: [&str; 8] = [
     "--log.segment.delete.delay.ms=1000",
     "--group.consumer.min.session.timeout.ms=10000",
     "--group.consumer.session.timeout.ms=10000",
+    "--group.streams.min.session.timeout.ms=10000",
+    "--group.streams.session.timeout.ms=10000",
 ];
 const STORE_SETTINGS: [&str; 2] =
     ["--remote.log.manager.task.interval.ms=500", "--remote.storage.delete.delay.ms=1000"];
@@ -38,12 +40,11 @@ impl World<'_> {
             format!("--durability={}", if self.scenario.syncs { "fsync" } else { "auto" }),
         ]);
 
-        let has_backups = self.scenario.has(Workload::Backups);
-        if has_backups || self.scenario.has(Workload::Tiering) {
+        if self.scenario.has_store() {
             arguments.push(format!("--remote.storage.url={}", bucket_url()));
             arguments.extend(STORE_SETTINGS.map(str::to_owned));
         }
-        if has_backups {
+        if self.scenario.has(Workload::Backups) {
             arguments.extend(BACKUP_SETTINGS.map(str::to_owned));
         }
 

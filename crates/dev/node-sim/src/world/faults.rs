@@ -49,6 +49,8 @@ impl World<'_> {
             Fault::OneWayCut(other) => links.change_cut(node, other, begins),
             Fault::LateBytes(odds) => links.delay_some(node, begins.then_some(odds)),
             Fault::SlowLink(rate) => links.limit(node, begins.then_some(rate)),
+            Fault::FullDisk(free) => files::limit_space(node, begins.then_some(free))?,
+            Fault::StoreOutage => files::set_store_read_only(begins)?,
             Fault::SlowDisk(rate) if begins => {
                 host.speed.sync_time = SLOW_SYNC;
                 host.speed.byte_time = Duration::from_nanos(1_000_000_000 / rate);

@@ -5,10 +5,10 @@ mod faults;
 
 use std::time::Duration;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, bail};
 use fastrand::Rng;
 
-use crate::files::{has_backup, output};
+use crate::files::{create_disk, has_backup, output};
 use crate::links::{CLIENT, HOSTS, Links, NODES, RESTORED};
 use crate::machine::Disk;
 use crate::network::Network;
@@ -31,10 +31,22 @@ struct World<'a> {
     speed: Speed,
     network: Network,
     trace: Trace,
-    /// The restore begins at this time, or when there is a backup.
-    restores_at: Option<Duration>,
-    is_restoring: bool,
+    restore: Restore,
 }
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Restore {
+    /// It begins at this time, or when there is a backup.
+    Due(Duration),
+    Running,
+    /// It has ended, or the seed has none.
+    Over,
+}
+
+/// A broken invariant. Any other error is the simulator's own.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct Violation(String);
 
 #[derive(Default)]
 struct Host {
@@ -64,8 +76,8 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
         sync_time: Duration::from_micros(random.u64(100..5_000)),
         ..Speed::default()
     };
-    let restores_at = scenario.load_time.mul_f64(random.f64());
-    let restores_at = scenario.has(Workload::Backups).then_some(restores_at);
+    let due = Restore::Due(scenario.load_time.mul_f64(random.f64()));
+    let restore = if scenario.has(Workload::Backups) { due } else { Restore::Over };
     let mut world = World {
         programs,
         seed,
@@ -76,8 +88,7 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
         speed,
         network: Network::new(links)?,
         trace: Trace::new(prints),
-        restores_at,
-        is_restoring: false,
+        restore,
     };
 
     let result = world.run();
@@ -88,7 +99,7 @@ pub(crate) fn run(seed: u64, programs: &Programs, prints: bool) -> Result<String
 
     // The background check may not have found a damaged segment yet.
     let undamaged: Vec<usize> = (0..NODES).filter(|node| !world.hosts[*node].is_damaged).collect();
-    replicas::compare(&undamaged)?;
+    replicas::compare(&undamaged).map_err(|error| Violation(format!("{error:#}")))?;
 
     let report = output(CLIENT);
     let report = report.lines().last().unwrap_or_default();
@@ -99,6 +110,7 @@ impl World<'_> {
     /// Runs until the client has ended.
     fn run(&mut self) -> Result<()> {
         for node in 0..NODES {
+            create_disk(node)?;
             self.start(node)?;
         }
         self.start_client()?;
@@ -108,7 +120,9 @@ impl World<'_> {
             let next_change = self.scenario.changes.last().map(|change| change.at);
             let next = running.chain(next_change).chain(self.network.next_arrival()).min();
             self.now = self.now.max(next.unwrap_or(TIME_MAX));
-            ensure!(self.now < TIME_MAX, "the client has not ended:\n{}", output(CLIENT));
+            if self.now >= TIME_MAX {
+                bail!(Violation(format!("the client has not ended:\n{}", output(CLIENT))));
+            }
 
             while let Some(change) = self.scenario.changes.pop_if(|change| change.at <= self.now) {
                 self.apply(change)?;
@@ -130,15 +144,19 @@ impl World<'_> {
     }
 
     fn restore_if_due(&mut self) -> Result<()> {
-        if self.restores_at.is_some_and(|at| at <= self.now) {
-            self.is_restoring = has_backup()?;
-            self.restores_at = (!self.is_restoring).then_some(self.now + Duration::from_secs(1));
-            if self.is_restoring {
+        match self.restore {
+            Restore::Due(at) if at <= self.now && has_backup()? => {
+                self.restore = Restore::Running;
                 self.start_restore()?;
             }
-        } else if self.is_restoring && self.hosts[RESTORED].process.is_none() {
-            self.is_restoring = false;
-            self.start_restored_node()?;
+            Restore::Due(at) if at <= self.now => {
+                self.restore = Restore::Due(self.now + Duration::from_secs(1));
+            }
+            Restore::Running if self.hosts[RESTORED].process.is_none() => {
+                self.restore = Restore::Over;
+                self.start_restored_node()?;
+            }
+            _ => {}
         }
         Ok(())
     }
@@ -158,13 +176,14 @@ impl World<'_> {
         if let Some(process) = &self.hosts[host].process {
             now = process.busy_until;
 
-            let is_command = host == CLIENT || host == RESTORED && self.is_restoring;
+            let is_command = host == CLIENT || host == RESTORED && self.restore == Restore::Running;
             if process.has_stopped() || is_command && process.has_succeeded() {
                 self.hosts[host].process = None;
             } else if let Some(status) = process.exit_status {
                 let output = output(host);
                 let last_line = output.lines().last().unwrap_or_default();
-                bail!("host {host} has ended at {now:.3?} with {status}: {last_line}");
+                let what = format!("host {host} has ended at {now:.3?} with {status}: {last_line}");
+                bail!(Violation(what));
             }
         }
 
