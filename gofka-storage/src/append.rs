@@ -204,8 +204,17 @@ impl Log {
             let appended = active.append_aborted(&completed, stable);
             writer.note_dirty(active.txns.slot());
             writer.new_entries = true;
+
             // The batch is in the log: an index that lacks it would show aborted records.
-            appended.map_err(|error| self.health.fail(&error))?;
+            if let Err(error) = appended {
+                if !error.is_transient() {
+                    return Err(self.health.fail(&error));
+                }
+                // The next read rebuilds it.
+                active.txns.invalidate();
+                self.note_manifest_change();
+                self.health.judge_write(error);
+            }
         }
         self.publish_producers(writer);
         Ok(())

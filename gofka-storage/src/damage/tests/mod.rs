@@ -4,6 +4,7 @@ mod accepted;
 mod compacted;
 mod every_file;
 mod foreign;
+mod full_disk;
 mod gaps;
 mod lost_manifest;
 mod put_back;
