@@ -2,8 +2,10 @@
 //!
 //! Used by `gofka partition elect` and `gofka cluster recover`.
 
+use std::collections::BTreeMap;
+
 use gofka_admin::log_dirs::by_topic;
-use gofka_admin::{Result, check, check_operation, first_errors};
+use gofka_admin::{Error, Result, check, check_operation, first_errors};
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{CHANGE_MS, PartitionName, topic};
@@ -24,8 +26,18 @@ pub(crate) fn elect(
     election: Election,
     partitions: &[PartitionName],
 ) -> Result<()> {
+    first_errors(try_each(client, election, partitions)?.into_values().map(Err))
+}
+
+/// Runs an election for each of `partitions`, and returns why some of them have failed.
+pub(crate) fn try_each(
+    client: &mut Client,
+    election: Election,
+    partitions: &[PartitionName],
+) -> Result<BTreeMap<PartitionName, Error>> {
+    let mut failures = BTreeMap::new();
     if partitions.is_empty() {
-        return Ok(());
+        return Ok(failures);
     }
     let topics = by_topic(partitions.iter().map(|name| (name, name.1))).into_iter();
     let topics = topics.map(|(name, indexes)| {
@@ -37,13 +49,17 @@ pub(crate) fn elect(
         .with_timeout_ms(CHANGE_MS);
     let response = client.send_to_controller(2, &request, |response| vec![response.error_code])?;
     check_operation(Operation::Alter, "the election", response.error_code, None)?;
-    first_errors(response.replica_election_results.iter().flat_map(|topic| {
+
+    for topic in &response.replica_election_results {
         // The partition may have got its leader in the meantime.
         let needless = ErrorCode::ElectionNotNeeded.code();
-        let results = topic.partition_result.iter().filter(move |it| it.error_code != needless);
-        results.map(|result| {
-            let name = format!("{}-{}", topic.topic.as_str(), result.partition_id);
-            check(&name, result.error_code, result.error_message.as_ref())
-        })
-    }))
+        for result in topic.partition_result.iter().filter(|it| it.error_code != needless) {
+            let (topic, index) = (topic.topic.to_string(), result.partition_id);
+            let message = result.error_message.as_ref();
+            if let Err(error) = check(&format!("{topic}-{index}"), result.error_code, message) {
+                failures.insert((topic, index), error);
+            }
+        }
+    }
+    Ok(failures)
 }

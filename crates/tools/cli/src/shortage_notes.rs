@@ -7,33 +7,45 @@ use gofka_client::blocking::Client;
 
 use crate::say;
 
-/// How often the nodes are asked while they report nothing, and after they have.
 const CHECK_PAUSE: Duration = Duration::from_secs(5);
+/// The texts change with every check, so they are shown again only after this time, or with a new
+/// shortage.
 const REPEAT_PAUSE: Duration = Duration::from_secs(60);
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct ShortageNotes {
     next_check: Instant,
+    next_repetition: Instant,
+    /// How many shortages the last check has found.
+    count: usize,
 }
 
 impl ShortageNotes {
     pub(crate) fn start() -> Self {
-        Self { next_check: clock::timer_now() + 3 * CHECK_PAUSE }
+        let now = clock::timer_now();
+        Self { next_check: now + 2 * CHECK_PAUSE, next_repetition: now, count: 0 }
     }
 
     /// To be called in each round of the wait.
-    pub(crate) fn show(&mut self, client: &mut Client) {
-        if clock::timer_now() < self.next_check {
-            return;
+    pub(crate) fn show_if_due(&mut self, client: &mut Client) {
+        if clock::timer_now() >= self.next_check {
+            self.show(client);
         }
+    }
 
+    /// Shows the shortages, unless it has just shown them.
+    pub(crate) fn show(&mut self, client: &mut Client) {
         // The wait itself reports nodes that do not respond.
         let shortages = node_facts::shortages(client, NODE_TIMEOUT).unwrap_or_default();
-        for (node, shortage) in &shortages {
-            say(&format!("gofka: node {node}: {}", shortage.replace(char::is_control, " ")));
-        }
+        let now = clock::timer_now();
 
-        let pause = if shortages.is_empty() { CHECK_PAUSE } else { REPEAT_PAUSE };
-        self.next_check = clock::timer_now() + pause;
+        if shortages.len() > self.count || now >= self.next_repetition {
+            for (node, shortage) in &shortages {
+                say(&format!("gofka: node {node}: {}", shortage.replace(char::is_control, " ")));
+            }
+            self.next_repetition = now + REPEAT_PAUSE;
+        }
+        self.count = shortages.len();
+        self.next_check = now + CHECK_PAUSE;
     }
 }

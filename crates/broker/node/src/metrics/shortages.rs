@@ -185,8 +185,9 @@ impl Shortages {
         let mut recent = self.recent.lock();
         let slot = &mut recent[resource as usize];
         slot.take_if(|shortage| shortage.is_over(now));
+        let is_logged_at_once = matches!(resource, Resource::Memory | Resource::Copying);
         let shortage = slot.get_or_insert_with(|| Shortage {
-            next_line: if resource == Resource::Memory { now } else { now.after(FIRST_LINE_AFTER) },
+            next_line: if is_logged_at_once { now } else { now.after(FIRST_LINE_AFTER) },
             ..Shortage::default()
         });
         shortage.last_request = now;
@@ -201,6 +202,11 @@ impl Shortages {
         shortage.begin_period(now);
         drop(recent);
         log::warn!("{line}");
+    }
+
+    /// Forgets a shortage that is known to be over.
+    pub fn end(&self, resource: Resource) {
+        self.recent.lock()[resource as usize] = None;
     }
 
     /// The cause, the main clients and the remedy of each shortage of the last minute.

@@ -14,6 +14,7 @@ use gofka_node::tasks::blocking;
 use gofka_storage::{CompactionRun, StorageError};
 use tokio::time::Instant;
 
+use super::lag_trend::{self, Lags};
 use super::partitions::Partitions;
 use super::read::Isolation;
 use super::replica::Partition;
@@ -47,6 +48,7 @@ pub(super) fn spawn(partitions: &Partitions) {
     let start = timer_now();
     let every = |interval: Interval, work| repeat(partitions, start, interval, work);
     flush_when_due(partitions);
+    report_lag_trends(partitions);
     every(|_| SPACE_INTERVAL, Work::Inline(look_at_space));
     every(|_| DAMAGE_INTERVAL, Work::Inline(Partitions::report_new_damage));
     every(|p| p.settings().replica_lag_max.min(LAG_INTERVAL_MAX) / 2, Work::Inline(look_at_lag));
@@ -93,6 +95,21 @@ fn flush_when_due(partitions: &Partitions) {
             }
         }
     });
+}
+
+fn report_lag_trends(partitions: &Partitions) {
+    let (tasks, stop) = partitions.tasks();
+    let partitions = partitions.clone();
+
+    tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
+        let mut lags = Lags::new();
+        loop {
+            tokio::time::sleep(lag_trend::INTERVAL).await;
+            if partitions.applied().borrow().brokers.len() > 1 {
+                partitions.report_lag_trend(&mut lags);
+            }
+        }
+    }));
 }
 
 /// Tries again where a log could not be made: the disk may have room by now.

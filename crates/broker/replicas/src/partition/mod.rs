@@ -23,6 +23,7 @@ mod isr_changes;
 mod journal_fill;
 mod journal_threads;
 mod kept_timer;
+mod lag_trend;
 mod leadership;
 mod lease;
 mod lease_changes;

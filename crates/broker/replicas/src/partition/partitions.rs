@@ -19,7 +19,7 @@ use gofka_core::rate::Rate;
 use gofka_core::time::Now;
 use gofka_node::clock::Clock;
 use gofka_node::log;
-use gofka_node::metrics::{Metrics, Resource};
+use gofka_node::metrics::Metrics;
 use gofka_node::tasks::{Tasks, blocking};
 use gofka_raft::{MetadataImage, RemovedTopics, TopicImage};
 use gofka_storage::{Claim, DirNumbers, Log, LogDirs, StorageError};
@@ -358,12 +358,8 @@ impl Partitions {
         self.inner.options.metrics.requests.received_total()
     }
 
-    /// Tells the operator that this replica lacks `lag` records, and does not catch up.
-    pub(crate) fn report_losing_replica(&self, partition: &Partition, lag: u64) {
-        let topic = format!("those of topic {:?}", partition.name().topic.as_str());
-        let shortages = &self.inner.options.metrics.shortages;
-
-        shortages.note(Resource::Copying, topic, lag as usize, self.now().monotonic);
+    pub(super) fn metrics(&self) -> &Metrics {
+        &self.inner.options.metrics
     }
 
     pub(super) fn cleaner_throttle(&self) -> &Throttle {

@@ -28,7 +28,6 @@ use super::apply::{Work, apply};
 use super::assigned::{Assigned, Follower};
 use super::catch_up::Round;
 use super::copy_steps::{Copied, CopySteps};
-use super::lag_trend::LagTrends;
 use super::options::ANSWER_LIMIT;
 use super::session::{Key, Session};
 use super::stream::Handover;
@@ -68,7 +67,6 @@ struct FetcherState {
     session: Session,
     /// `None` if all `followers` are in sync.
     steps: Option<CopySteps>,
-    trends: LagTrends,
     /// Partitions that may have moved since the last fetch.
     moved: Vec<Key>,
     /// In-sync partitions whose last response had no error: the stream can take them over.
@@ -97,9 +95,7 @@ impl Fetcher {
                     let next = FetcherState::new(&self.not_streamed(), &state.rounds);
                     let mut session = state.session;
                     session.restart();
-                    let mut trends = state.trends;
-                    trends.retain(|key| next.followers.contains_key(key));
-                    state = FetcherState { session, steps: state.steps, trends, ..next };
+                    state = FetcherState { session, steps: state.steps, ..next };
                 }
                 Some(false) => return,
             }
@@ -186,7 +182,6 @@ impl Fetcher {
             Ok(body) => {
                 let bytes = body.len() as u64;
                 let copied = self.take(state, body).await;
-                self.report_losing(state, &copied);
                 if let Some(steps) = &mut state.steps {
                     steps.note(copied, bytes, now.elapsed());
                 }
@@ -197,19 +192,6 @@ impl Fetcher {
             Err(error) => {
                 ends_soon.store(false, Ordering::Relaxed);
                 self.pause(state, &error).await;
-            }
-        }
-    }
-
-    fn report_losing(&self, state: &mut FetcherState, copied: &[Copied]) {
-        for Copied { partition, .. } in copied {
-            // This limit ends by itself if the replica would not catch up.
-            let limit = state.followers.get(&partition.id()).and_then(|follower| follower.limit);
-            if let Some(lag) = partition.lacks()
-                && limit != Some(ReplicationLimit::Growth)
-                && state.trends.is_losing(partition.id(), lag, timer_now())
-            {
-                self.options.partitions.report_losing_replica(partition, lag);
             }
         }
     }
@@ -366,7 +348,6 @@ impl FetcherState {
             followers,
             session: Session::new(),
             steps: assigned.iter().any(|follower| !follower.is_in_sync).then(CopySteps::new),
-            trends: LagTrends::default(),
             caught_up: HashSet::new(),
             rounds,
             resting: HashMap::new(),

@@ -15,7 +15,6 @@ mod catch_up;
 mod copy_steps;
 mod fetcher;
 mod isr;
-mod lag_trend;
 mod leader_lease;
 mod links;
 mod options;

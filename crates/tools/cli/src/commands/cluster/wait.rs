@@ -95,6 +95,9 @@ impl Wait {
                 }
                 progress::set_status("checking that the cluster stays healthy".to_owned());
             } else if start.elapsed() >= self.timeout {
+                if let Some(client) = &mut checker.client {
+                    shortages.show(client);
+                }
                 // The exit code matters more than a failure to print.
                 let _ = report(&problems, output);
                 let (timeout, why) =
@@ -104,7 +107,7 @@ impl Wait {
                 healthy_since = None;
                 progress::set_status(problems[0].clone());
                 if let Some(client) = &mut checker.client {
-                    shortages.show(client);
+                    shortages.show_if_due(client);
                 }
             }
             std::thread::park_timeout(POLL_PAUSE);

@@ -41,22 +41,31 @@ impl Elect {
         partitions: Vec<Partition>,
         output: Output,
     ) -> Result<(), Stop> {
-        let mut list = List::new(&["topic", "partition", "old_leader", "new_leader"]);
-        let (mut possible, mut impossible) = (Vec::new(), Vec::new());
+        let (mut possible, mut leaders, mut impossible) = (Vec::new(), Vec::new(), Vec::new());
         for Partition { name, leader, replicas, in_sync, offline, reassignment, .. } in partitions {
             let Some(first) = replicas.first().filter(|first| leader != Some(**first)) else {
                 continue;
             };
             if in_sync.contains(first) && !offline.contains(first) {
-                let old = leader.unwrap_or(-1);
-                list.push([name.0.as_str().into(), name.1.into(), old.into(), (*first).into()]);
+                leaders.push((leader.unwrap_or(-1), *first));
                 possible.push(name);
             } else if reassignment.is_none_or(|it| !it.adding.contains(first)) {
                 impossible.push(name);
             }
         }
-        if !self.dry_run {
-            elections::elect(client, Election::Preferred, &possible)?;
+
+        let elected = if self.dry_run { &[] } else { &possible[..] };
+        let failures = elections::try_each(client, Election::Preferred, elected)?;
+        let mut list = List::new(&["topic", "partition", "old_leader", "new_leader"]);
+        for (name, (old, new)) in possible.iter().zip(leaders) {
+            if !failures.contains_key(name) {
+                list.push([name.0.as_str().into(), name.1.into(), old.into(), new.into()]);
+            }
+        }
+
+        if !failures.is_empty() {
+            print_if_any(&list, output)?;
+            return Ok(gofka_admin::first_errors(failures.into_values().map(Err))?);
         }
         if impossible.is_empty() {
             return output.print_or(&list, "no partition needs an election");

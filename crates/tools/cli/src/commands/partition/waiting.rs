@@ -101,7 +101,7 @@ fn follow(client: &mut Client, plan: &impl Moves, interrupt: &Interrupt) -> Resu
             Ok(Progress::Running(moves)) => {
                 (failing_since, ended_since) = (None, None);
                 bar.update(&moves, 0);
-                shortages.show(client);
+                shortages.show_if_due(client);
             }
             Ok(Progress::Ended { missed }) if missed.is_empty() => return Ok(()),
             Ok(Progress::Ended { missed }) => {

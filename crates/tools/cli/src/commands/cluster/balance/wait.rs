@@ -31,7 +31,7 @@ pub(crate) fn until_done(client: &mut Client, leaving: Option<i32>) -> Result<St
             Ok(Poll::Stopped(why)) => return Err(Stop::from(why)),
             Ok(Poll::Running(blocked)) => {
                 failing_since = None;
-                shortages.show(client);
+                shortages.show_if_due(client);
                 if blocked != obstacles.0 {
                     obstacles = (blocked, Some(began));
                 } else if obstacles.1.take_if(|since| since.elapsed() > OBSTACLE_DELAY).is_some() {
