@@ -26,8 +26,11 @@ pub(crate) struct Drained {
     asked: BTreeSet<(NodeId, PartitionId)>,
     waited: Duration,
     /// The partitions whose followers still lack records.
-    pub(crate) undrained: BTreeSet<PartitionId>,
+    pub(crate) undrained: Undrained,
 }
+
+/// Partitions that must keep these leaders.
+pub type Undrained = BTreeMap<PartitionId, NodeId>;
 
 /// The partitions that each leader has to drain.
 pub(crate) type Unasked = BTreeMap<NodeId, Vec<PartitionId>>;
@@ -63,18 +66,18 @@ impl Drained {
     pub(crate) async fn wait_for(&mut self, node: &Node, missing: Unasked) {
         let began = node.now();
         let left = DRAIN_TIMEOUT.saturating_sub(self.waited);
-        let asked = missing
-            .into_iter()
-            .map(|(leader, partitions)| tokio::time::timeout(left, ask(node, leader, partitions)));
+        let asked = missing.into_iter().map(|(leader, partitions)| async move {
+            (leader, tokio::time::timeout(left, ask(node, leader, partitions)).await)
+        });
 
-        for response in join_all(asked).await {
+        for (leader, response) in join_all(asked).await {
             let Ok(undrained) = response else {
                 tracing::warn!(
                     "replacing a leader that has not responded, so records with acks=1 may be lost"
                 );
                 continue;
             };
-            self.undrained.extend(undrained);
+            self.undrained.extend(undrained.into_iter().map(|partition| (partition, leader)));
         }
         self.waited += node.now().since(began);
     }
@@ -109,13 +112,10 @@ async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Vec<P
 }
 
 /// Refuses a `record` that gives one of the `undrained` partitions another leader.
-pub(crate) fn check(
-    undrained: &BTreeSet<PartitionId>,
-    record: &MetadataRecord,
-) -> Result<(), ApiError> {
+pub(crate) fn check(undrained: &Undrained, record: &MetadataRecord) -> Result<(), ApiError> {
     if let MetadataRecord::PartitionChange { topic, index, change } = record
-        && let Some(Some(_)) = change.leader
-        && undrained.contains(&(*topic, *index))
+        && let Some(Some(next)) = change.leader
+        && undrained.get(&(*topic, *index)).is_some_and(|leader| *leader != next)
     {
         let why = "The leader was not changed, because its followers still lack records that were \
                    written with acks=1. Try again when they have caught up.";

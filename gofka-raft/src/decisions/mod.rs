@@ -55,14 +55,12 @@ mod topics_tests;
 mod trust;
 mod users;
 
-use std::collections::BTreeSet;
-
 use gofka_core::config::StaticConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 
-use crate::drains;
-use crate::image::{MetadataImage, PartitionId};
+use crate::drains::{self, Undrained};
+use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
 pub(crate) use acls::{create_acls, delete_acls};
@@ -144,13 +142,13 @@ pub struct Environment<'a> {
     /// Generates a random id.
     pub new_id: &'a dyn Fn() -> Uuid,
     /// Partitions that keep their leaders, because their followers lack records (see `drains.rs`).
-    pub undrained: &'a BTreeSet<PartitionId>,
+    pub undrained: &'a Undrained,
 }
 
 impl<'a> Environment<'a> {
     /// One in which each leader may be replaced.
     pub const fn new(node: NodeId, fixed: &'a StaticConfig, new_id: &'a dyn Fn() -> Uuid) -> Self {
-        Self { node, fixed, new_id, undrained: const { &BTreeSet::new() } }
+        Self { node, fixed, new_id, undrained: const { &Undrained::new() } }
     }
 
     /// Refuses a change that would replace the leader of an undrained partition.
