@@ -107,10 +107,12 @@ mod tests {
         append(-1).unwrap();
         append(0).unwrap();
         assert!(drain.is_complete());
+        assert!(!partition.knows_its_end());
 
         drop(Draining::begin(partition.clone()));
         assert_eq!(append(1), Err(ErrorCode::NotLeaderOrFollower));
         drop(drain);
+        assert!(partition.knows_its_end());
         append(1).unwrap();
     }
 

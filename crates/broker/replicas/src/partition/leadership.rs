@@ -1,6 +1,6 @@
 //! A partition's leader, leader epoch and high watermark.
 //!
-//! [`PartitionRunner`] decides them, here and in the simulator. [`Leadership`] owns the runner of
+//! [`PartitionRunner`] decides them. [`Leadership`] owns the runner of
 //! one partition and the list of its waiting requests. [`Owner`] is the runner's view of the
 //! partition: its log, its settings, and the reactions to changes.
 
@@ -279,6 +279,12 @@ impl Partition {
     /// Whether everything from before this leader's epoch is known to be committed (KIP-207).
     pub fn is_established(&self) -> bool {
         self.leadership.runner.is_established()
+    }
+
+    /// Whether a client may be told the end. During a drain, the next leader can acknowledge records
+    /// before this broker's metadata says that it leads.
+    pub fn knows_its_end(&self) -> bool {
+        self.is_established() && self.drain.check().is_ok()
     }
 
     /// The log start offset that all live replicas have reached; -1 while one of them has not told

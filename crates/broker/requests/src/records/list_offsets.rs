@@ -246,7 +246,7 @@ impl Query {
         partition: &Partition,
         asked: &ListOffsetsPartition,
     ) -> Result<Option<Found>, ErrorCode> {
-        let end_is_known = self.is_debugging || partition.is_established();
+        let end_is_known = self.is_debugging || partition.knows_its_end();
         match asked.timestamp {
             LATEST if self.is_debugging => {
                 let (offset, epoch) = (partition.log().log_end_offset(), partition.leader_epoch());
