@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::NodeId;
 
+use crate::decisions::Undrained;
 use crate::image::{MetadataImage, PartitionId};
 use crate::network::peers::PeerApi;
 use crate::node::Node;
@@ -28,9 +28,6 @@ pub(crate) struct Drained {
     /// The partitions whose followers still lack records.
     pub(crate) undrained: Undrained,
 }
-
-/// Partitions that must keep these leaders.
-pub type Undrained = BTreeMap<PartitionId, NodeId>;
 
 /// The partitions that each leader has to drain.
 pub(crate) type Unasked = BTreeMap<NodeId, Vec<PartitionId>>;
@@ -109,18 +106,4 @@ async fn ask(node: &Node, leader: NodeId, partitions: Vec<PartitionId>) -> Vec<P
         return Vec::new();
     };
     undrained
-}
-
-/// Refuses a `record` that gives one of the `undrained` partitions another leader.
-pub(crate) fn check(undrained: &Undrained, record: &MetadataRecord) -> Result<(), ApiError> {
-    if let MetadataRecord::PartitionChange { topic, index, change } = record
-        && let Some(Some(next)) = change.leader
-        && undrained.get(&(*topic, *index)).is_some_and(|leader| *leader != next)
-    {
-        let why = "The leader was not changed, because its followers still lack records that were \
-                   written with acks=1. Try again when they have caught up.";
-        return Err(ApiError::new(ErrorCode::OperationNotAttempted, why));
-    }
-
-    Ok(())
 }

@@ -44,7 +44,7 @@ pub use decisions::{
     began_to_sync, list_reassignments,
 };
 pub use drain_requests::DrainRequest;
-pub use drains::{DRAIN_TIMEOUT, Undrained};
+pub use drains::DRAIN_TIMEOUT;
 pub use handovers::{Handovers, Symptom};
 pub use image::{
     BACKUP_FEATURE, BrokerImage, ConfigResource, Endpoint, MIRROR_FEATURE, MIRROR_LEVEL_MAX,

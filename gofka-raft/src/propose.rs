@@ -16,8 +16,8 @@ use gofka_core::ids::{NodeId, Offset, Uuid};
 use openraft::error::ClientWriteError;
 use tokio::sync::Mutex;
 
-use crate::decisions::{Decision, Environment};
-use crate::drains::{self, Drained};
+use crate::decisions::{Decision, Environment, check_leader_stays};
+use crate::drains::Drained;
 use crate::image::MetadataImage;
 use crate::long_work;
 use crate::network::Refusal;
@@ -195,7 +195,7 @@ impl Proposer {
                 let unasked = drained.take_missing(request, &image, &records);
                 // Requests with a result for each partition have left those partitions out.
                 let allowed =
-                    records.iter().try_for_each(|it| drains::check(&drained.undrained, it));
+                    records.iter().try_for_each(|it| check_leader_stays(&drained.undrained, it));
                 if records.is_empty() || !unasked.is_empty() || allowed.is_err() {
                     let end = image.offset;
                     let is_certain = pending.in_flight == 0;

@@ -53,13 +53,13 @@ mod topics;
 #[cfg(test)]
 mod topics_tests;
 mod trust;
+mod undrained;
 mod users;
 
 use gofka_core::config::StaticConfig;
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, Uuid};
 
-use crate::drains::{self, Undrained};
 use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
@@ -99,6 +99,8 @@ pub use tiering::change_tiering;
 pub(crate) use tokens::alter_token;
 pub use topics::{create_topics, delete_topics};
 pub(crate) use trust::{change_trust, review_trust};
+pub use undrained::Undrained;
+pub(crate) use undrained::check_leader_stays;
 pub(crate) use users::alter_users;
 
 /// These settings decide what is acknowledged and which replica may lead after that, so all nodes
@@ -156,7 +158,7 @@ impl<'a> Environment<'a> {
         &self,
         record: Option<MetadataRecord>,
     ) -> Result<Option<MetadataRecord>, ApiError> {
-        record.iter().try_for_each(|record| drains::check(self.undrained, record))?;
+        record.iter().try_for_each(|record| check_leader_stays(self.undrained, record))?;
         Ok(record)
     }
 

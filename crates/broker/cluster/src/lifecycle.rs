@@ -111,7 +111,8 @@ impl Lifecycle {
         for drain in drains.iter().filter(|drain| drain.is_pending()) {
             log::warn!(partition = %drain.partition().name(),
                 "handing the partition over before all in-sync replicas have the records that \
-                 were written with acks=1, so the next leader may lack them; acks=all prevents that");
+                 were written with acks=1, so the next leader may lack them; acks=all \
+                 prevents that");
         }
 
         let left = async {

@@ -11,7 +11,6 @@ mod confirm;
 mod dev_directory;
 #[cfg(test)]
 mod documents;
-mod elections;
 mod guesses;
 mod http_error;
 mod interrupt;
@@ -25,7 +24,6 @@ mod quorum_loss;
 mod record_format;
 mod registry_connection;
 mod settings_file;
-mod shortage_notes;
 mod stop;
 
 use cluster_flags::{ClusterFlags, Subcommands};

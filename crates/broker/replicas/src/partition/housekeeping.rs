@@ -102,14 +102,29 @@ fn report_lag_trends(partitions: &Partitions) {
     let partitions = partitions.clone();
 
     tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
-        let mut lags = Lags::new();
+        let mut earlier = Lags::new();
         loop {
             tokio::time::sleep(lag_trend::INTERVAL).await;
-            if partitions.applied().borrow().brokers.len() > 1 {
-                partitions.report_lag_trend(&mut lags);
-            }
+
+            let (lags, now) = (lags(&partitions), partitions.now().monotonic);
+            lag_trend::report(&earlier, &lags, &partitions.metrics().shortages, now);
+            earlier = lags;
         }
     }));
+}
+
+fn lags(partitions: &Partitions) -> Lags {
+    let mut lags = Lags::new();
+    if partitions.applied().borrow().brokers.len() < 2 {
+        return lags;
+    }
+
+    for partition in partitions.snapshot().here().filter(|partition| !partition.leads()) {
+        if let Some(lag @ 1..) = partition.lacks() {
+            lags.insert(partition.name().clone(), lag);
+        }
+    }
+    lags
 }
 
 /// Tries again where a log could not be made: the disk may have room by now.

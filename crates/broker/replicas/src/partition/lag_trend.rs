@@ -7,9 +7,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use gofka_core::ids::TopicPartition;
-use gofka_node::metrics::Resource;
-
-use super::partitions::Partitions;
+use gofka_core::time::MonotonicMs;
+use gofka_node::metrics::{Resource, Shortages};
 
 /// A shorter burst of writes is not reported.
 pub(super) const INTERVAL: Duration = Duration::from_secs(10);
@@ -17,28 +16,16 @@ pub(super) const INTERVAL: Duration = Duration::from_secs(10);
 /// How many committed records each replica lacks, unless it has all.
 pub(super) type Lags = HashMap<TopicPartition, u64>;
 
-impl Partitions {
-    /// Compares the lags with the `earlier` ones, and replaces those.
-    pub(super) fn report_lag_trend(&self, earlier: &mut Lags) {
-        let mut lags = Lags::new();
-        for partition in self.snapshot().here().filter(|partition| !partition.leads()) {
-            if let Some(lag @ 1..) = partition.lacks() {
-                lags.insert(partition.name().clone(), lag);
-            }
-        }
-
-        let shortages = &self.metrics().shortages;
-        if has_grown(earlier, &lags) {
-            let topics = lags.iter().map(|(name, lag)| {
-                (format!("those of topic {:?}", name.topic.as_str()), *lag as usize)
-            });
-            shortages.count(Resource::Copying);
-            shortages.blame(Resource::Copying, topics, self.now().monotonic);
-        } else {
-            shortages.end(Resource::Copying);
-        }
-        *earlier = lags;
+pub(super) fn report(earlier: &Lags, lags: &Lags, shortages: &Shortages, now: MonotonicMs) {
+    if !has_grown(earlier, lags) {
+        return shortages.end(Resource::Copying);
     }
+
+    let topics = lags
+        .iter()
+        .map(|(name, lag)| (format!("those of topic {:?}", name.topic.as_str()), *lag as usize));
+    shortages.count(Resource::Copying);
+    shortages.blame(Resource::Copying, topics, now);
 }
 
 /// A replica that has just begun to copy does not count yet.

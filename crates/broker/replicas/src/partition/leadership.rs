@@ -281,8 +281,8 @@ impl Partition {
         self.leadership.runner.is_established()
     }
 
-    /// Whether a client may be told the end. During a drain, the next leader can acknowledge records
-    /// before this broker's metadata says that it leads.
+    /// Whether a client may be told the end. During a drain, the next leader can acknowledge
+    /// records before this broker's metadata says that it leads.
     pub fn knows_its_end(&self) -> bool {
         self.is_established() && self.drain.check().is_ok()
     }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use gofka_admin::cluster_status::{partitions, waiting_partitions};
+use gofka_admin::elections::{self, Election};
 use gofka_admin::{List, Result};
 use gofka_core::rollback_files::{ACCEPTED, WAITING};
 use gofka_core::tagged_fields::WaitingPartition;
@@ -15,7 +16,6 @@ use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages;
 use serde_json::Value;
 
-use crate::elections::{self, Election};
 use crate::{ClusterFlags, Output, Stop, confirm, output};
 
 #[derive(Args, Debug)]

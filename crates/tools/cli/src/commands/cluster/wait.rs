@@ -15,6 +15,7 @@ use std::time::Duration;
 use clap::Args;
 use gofka_admin::log_dirs::first_names;
 use gofka_admin::moves::{self, Reassignment};
+use gofka_admin::shortage_notes::ShortageNotes;
 use gofka_admin::{ConnectionSettings, Result, check_operation, clock, fail};
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::{Client, wait};
@@ -27,7 +28,6 @@ use kafka_protocol::messages::{DescribeQuorumRequest, MetadataRequest};
 use serde_json::json;
 
 use crate::output::{self, Format};
-use crate::shortage_notes::ShortageNotes;
 use crate::{ClusterFlags, Output, Stop, progress};
 
 /// How long the cluster must stay healthy.
@@ -78,7 +78,7 @@ impl Wait {
         let mut checker =
             Checker { access, client: None, reassignments: BTreeMap::new(), committed: None };
         let (start, mut healthy_since) = (clock::timer_now(), None);
-        let mut shortages = ShortageNotes::start();
+        let mut shortages = ShortageNotes::start(progress::say);
         progress::start_status();
         loop {
             let check_start = clock::timer_now();

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use gofka_admin::elections::{self, Election};
 use gofka_admin::log_dirs::{LONG_WAIT, LogDirs, first_names};
 use gofka_admin::moves::{self, node_ids};
 use gofka_admin::{Error, Result, check_operation, clock, fail};
@@ -19,7 +20,6 @@ use kafka_protocol::messages::{BrokerId, DescribeClusterRequest, UnregisterBroke
 use super::reassign::alter;
 use super::throttle::Throttle;
 use super::waiting::METADATA_LAG;
-use crate::elections::{self, Election};
 use crate::move_progress::MoveProgress;
 use crate::{Interrupt, Stop};
 

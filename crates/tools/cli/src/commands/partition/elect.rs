@@ -1,13 +1,13 @@
 //! `gofka partition elect`: preferred and unclean leader elections.
 
 use clap::Args;
+use gofka_admin::elections::{self, Election};
 use gofka_admin::log_dirs::first_names;
 use gofka_admin::{List, fail};
 use gofka_client::PartitionName;
 use gofka_client::blocking::Client;
 
 use super::selection::{Partition, Selection};
-use crate::elections::{self, Election};
 use crate::{Output, Stop, confirm};
 
 #[derive(Args, Debug)]

@@ -5,6 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use gofka_admin::log_dirs::first_names;
 use gofka_admin::moves::Move;
+use gofka_admin::shortage_notes::ShortageNotes;
 use gofka_admin::{Error, List, Result, clock, fail};
 use gofka_client::PartitionName;
 use gofka_client::blocking::{Client, wait};
@@ -13,7 +14,6 @@ use gofka_core::error::ErrorCode;
 
 use super::throttle::Throttle;
 use crate::move_progress::MoveProgress;
-use crate::shortage_notes::ShortageNotes;
 use crate::{Interrupt, Output, Stop, say};
 
 const POLL_PAUSE: Duration = Duration::from_millis(300);
@@ -94,7 +94,7 @@ pub(crate) fn run(
 
 fn follow(client: &mut Client, plan: &impl Moves, interrupt: &Interrupt) -> Result<(), Stop> {
     let mut bar = MoveProgress::start();
-    let mut shortages = ShortageNotes::start();
+    let mut shortages = ShortageNotes::start(say);
     let (mut failing_since, mut ended_since) = (None, None);
     while !interrupt.is_received() {
         match plan.progress(client) {

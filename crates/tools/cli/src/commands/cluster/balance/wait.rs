@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use gofka_admin::shortage_notes::ShortageNotes;
 use gofka_admin::{Result, balancer, clock, fail, moves};
 use gofka_balance::{Request, RunState, Status};
 use gofka_client::blocking::{Client, wait};
 
 use crate::move_progress::MoveProgress;
-use crate::shortage_notes::ShortageNotes;
 use crate::{Stop, say};
 
 pub(crate) const PAUSED: &str = "the balancer is paused; run gofka cluster balance --resume";
@@ -21,7 +21,7 @@ const OUTAGE_MAX: Duration = Duration::from_secs(120);
 /// Returns when the balancer is idle, or when `leaving` is no longer part of the cluster.
 pub(crate) fn until_done(client: &mut Client, leaving: Option<i32>) -> Result<Status, Stop> {
     let mut bar = MoveProgress::start();
-    let mut shortages = ShortageNotes::start();
+    let mut shortages = ShortageNotes::start(say);
     let mut failing_since = None;
     let mut obstacles: (Vec<String>, Option<Instant>) = (Vec::new(), None);
     loop {

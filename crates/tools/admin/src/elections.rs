@@ -4,8 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use gofka_admin::log_dirs::by_topic;
-use gofka_admin::{Error, Result, check, check_operation, first_errors};
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{CHANGE_MS, PartitionName, topic};
@@ -13,24 +11,23 @@ use gofka_core::error::ErrorCode;
 use kafka_protocol::messages::ElectLeadersRequest;
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 
+use crate::log_dirs::by_topic;
+use crate::{Error, Result, check, check_operation, first_errors};
+
 /// Kafka's `ElectionType`.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Election {
+pub enum Election {
     Preferred = 0,
     Unclean = 1,
 }
 
 /// Runs an election for each of `partitions`.
-pub(crate) fn elect(
-    client: &mut Client,
-    election: Election,
-    partitions: &[PartitionName],
-) -> Result<()> {
+pub fn elect(client: &mut Client, election: Election, partitions: &[PartitionName]) -> Result<()> {
     first_errors(try_each(client, election, partitions)?.into_values().map(Err))
 }
 
 /// Runs an election for each of `partitions`, and returns why some of them have failed.
-pub(crate) fn try_each(
+pub fn try_each(
     client: &mut Client,
     election: Election,
     partitions: &[PartitionName],

@@ -2,10 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use gofka_admin::{clock, node_facts};
 use gofka_client::blocking::Client;
 
-use crate::say;
+use crate::{clock, node_facts};
 
 const CHECK_PAUSE: Duration = Duration::from_secs(5);
 /// The texts change with every check, so they are shown again only after this time, or with a new
@@ -13,7 +12,9 @@ const CHECK_PAUSE: Duration = Duration::from_secs(5);
 const REPEAT_PAUSE: Duration = Duration::from_secs(60);
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(crate) struct ShortageNotes {
+#[derive(Debug)]
+pub struct ShortageNotes {
+    say: fn(&str),
     next_check: Instant,
     next_repetition: Instant,
     /// How many shortages the last check has found.
@@ -21,27 +22,31 @@ pub(crate) struct ShortageNotes {
 }
 
 impl ShortageNotes {
-    pub(crate) fn start() -> Self {
+    /// `say` gets each line for the user.
+    pub fn start(say: fn(&str)) -> Self {
         let now = clock::timer_now();
-        Self { next_check: now + 2 * CHECK_PAUSE, next_repetition: now, count: 0 }
+        Self { say, next_check: now + 2 * CHECK_PAUSE, next_repetition: now, count: 0 }
     }
 
     /// To be called in each round of the wait.
-    pub(crate) fn show_if_due(&mut self, client: &mut Client) {
+    pub fn show_if_due(&mut self, client: &mut Client) {
         if clock::timer_now() >= self.next_check {
             self.show(client);
         }
     }
 
     /// Shows the shortages, unless it has just shown them.
-    pub(crate) fn show(&mut self, client: &mut Client) {
+    pub fn show(&mut self, client: &mut Client) {
         // The wait itself reports nodes that do not respond.
         let shortages = node_facts::shortages(client, NODE_TIMEOUT).unwrap_or_default();
         let now = clock::timer_now();
 
         if shortages.len() > self.count || now >= self.next_repetition {
             for (node, shortage) in &shortages {
-                say(&format!("gofka: node {node}: {}", shortage.replace(char::is_control, " ")));
+                (self.say)(&format!(
+                    "gofka: node {node}: {}",
+                    shortage.replace(char::is_control, " ")
+                ));
             }
             self.next_repetition = now + REPEAT_PAUSE;
         }
