@@ -16,12 +16,15 @@ const KINDS_MAX: u8 = 12;
 #[derive(Clone, Copy, Debug)]
 enum Harm {
     FlippedBit,
+    /// The lowest bit of a digit, so that a text file stays valid.
+    FlippedDigit,
     Truncation,
     Removal,
     OlderCopy,
 }
 
-const HARMS: [Harm; 4] = [Harm::FlippedBit, Harm::Truncation, Harm::Removal, Harm::OlderCopy];
+const HARMS: [Harm; 5] =
+    [Harm::FlippedBit, Harm::FlippedDigit, Harm::Truncation, Harm::Removal, Harm::OlderCopy];
 
 /// Harms one or many files each of some kinds. `older` is an earlier copy of `log_dir`. Returns
 /// what it has done.
@@ -68,6 +71,15 @@ fn apply(harm: Harm, file: &Path, older: &Path, random: &mut Rng) -> Result<usiz
     match harm {
         Harm::FlippedBit if !bytes.is_empty() => {
             bytes[at] ^= 1 << random.u8(..8);
+            fs::write(file, bytes)?;
+            return Ok(at);
+        }
+        Harm::FlippedDigit => {
+            let digits: Vec<usize> =
+                (0..bytes.len()).filter(|at| bytes[*at].is_ascii_digit()).collect();
+            let Some(at) = random.choice(digits) else { return Ok(0) };
+
+            bytes[at] ^= 1;
             fs::write(file, bytes)?;
             return Ok(at);
         }

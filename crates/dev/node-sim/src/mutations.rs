@@ -12,6 +12,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
+use crate::files::{files_below, sorted_entries};
 use crate::process::Programs;
 use crate::scenario::Scenario;
 use crate::world::{self, Violation};
@@ -25,8 +26,8 @@ struct Mutation {
     /// Seeds without these workloads and faults are left out, to save time.
     #[serde(default)]
     needs: Vec<String>,
-    /// No seed can find it, because it needs a setup or a fault that the simulator lacks. This test
-    /// of the workspace finds it instead.
+    /// This test of the workspace finds it. Most such bugs need a setup or a fault that the
+    /// simulator lacks.
     test: Option<String>,
     edits: Vec<Edit>,
 }
@@ -111,6 +112,7 @@ pub(crate) fn build() -> Result<PathBuf> {
     let listed = git.current_dir(project()).output().context("cannot run git")?;
     ensure!(listed.status.success(), "git cannot list the files of the project");
 
+    remove_deleted_files(&copy)?;
     for file in String::from_utf8(listed.stdout)?.lines().map(Path::new) {
         let (from, to) = (project().join(file), copy.join(file));
         if !from.is_file() {
@@ -132,6 +134,23 @@ pub(crate) fn build() -> Result<PathBuf> {
     Ok(copy.join("target/debug/gofka"))
 }
 
+/// Removes the files of the `copy` that the project no longer has.
+fn remove_deleted_files(copy: &Path) -> Result<()> {
+    fs::create_dir_all(copy)?;
+
+    for directory in sorted_entries(copy)? {
+        if !directory.is_dir() || directory.ends_with("target") {
+            continue;
+        }
+        for file in files_below(&directory)? {
+            if !project().join(file.strip_prefix(copy)?).exists() {
+                fs::remove_file(file)?;
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Prints the first seed that finds each of the `names`, or of all mutations without a test.
 /// Returns how many were not found.
 pub(crate) fn find(names: &[String], seeds: &Range<u64>, programs: &Programs) -> Result<usize> {
@@ -149,15 +168,17 @@ pub(crate) fn find(names: &[String], seeds: &Range<u64>, programs: &Programs) ->
 
 fn find_one(name: &str, seeds: impl Iterator<Item = u64>, programs: &Programs) -> Result<bool> {
     let mutated = Programs { mutation: Some(name.to_owned()), ..programs.clone() };
+    let intact = Programs { mutation: None, ..programs.clone() };
 
-    for seed in seeds {
+    for (tries, seed) in (1..).zip(seeds) {
         let Err(error) = world::run(seed, &mutated, false) else { continue };
         let violation: Violation =
             error.downcast().with_context(|| format!("{name}: seed {seed}"))?;
 
-        match world::run(seed, programs, false) {
+        match world::run(seed, &intact, false) {
             Ok(_) => {
-                println!("{name}: seed {seed}: {}", violation.to_string().replace('\n', " "));
+                let violation = violation.to_string().replace('\n', " ");
+                println!("{name}: seed {seed}, after {tries} runs: {violation}");
                 return Ok(true);
             }
             Err(error) => println!("{name}: seed {seed} FAILS without it too: {error:#}"),
@@ -172,6 +193,7 @@ fn find_one(name: &str, seeds: impl Iterator<Item = u64>, programs: &Programs) -
 /// Returns how many were not found.
 pub(crate) fn run_tests(names: &[String]) -> Result<usize> {
     build()?;
+    ensure!(cargo_test().arg("--no-run").status()?.success(), "the tests do not compile");
 
     let mut missed = 0;
     for (name, mutation) in named(names)? {
@@ -191,12 +213,17 @@ pub(crate) fn run_tests(names: &[String]) -> Result<usize> {
 }
 
 fn passes(test: &str, mutation: &str) -> Result<bool> {
+    let mut cargo = cargo_test();
+    cargo.args(["--", "--exact", test]).env(VARIABLE, mutation);
+
+    Ok(cargo.output()?.status.success())
+}
+
+fn cargo_test() -> Command {
     let mut cargo = Command::new("cargo");
     cargo.args(["test", "--workspace", "--exclude=gofka-bench", "--lib", "--test=*"]);
-    cargo.args(["--target-dir=target", "--", "--exact", test]);
-    cargo.env(VARIABLE, mutation).current_dir(copy());
-
-    Ok(cargo.output().context("cannot run cargo")?.status.success())
+    cargo.arg("--target-dir=target").current_dir(copy());
+    cargo
 }
 
 #[cfg(test)]

@@ -10,10 +10,11 @@ use std::net::{Shutdown, SocketAddrV4};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use fastrand::Rng;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use socket2::{Domain, SockAddr, Socket, Type};
 
-use crate::links::{HOSTS, Links, host_at};
+use crate::links::{HOSTS, Links, NODES, host_at};
 use crate::trace::Trace;
 
 /// A caller sends this many bytes first, and counts as connected once they are read.
@@ -57,6 +58,8 @@ struct End {
     has_ended: bool,
     /// The other end's socket is full.
     is_blocked: bool,
+    /// No new packet arrives before this time.
+    held_until: Duration,
     retry_after: Duration,
 }
 
@@ -85,6 +88,18 @@ impl Network {
         let moving = self.connections.iter().flatten().filter(|end| !end.is_blocked);
         let packets = moving.filter_map(|end| Some(end.packets.front()?.0));
         calls.chain(packets).min()
+    }
+
+    /// Holds back the bytes of about half of the connections between `node` and the other nodes.
+    pub(crate) fn hold_some(&mut self, node: usize, until: Duration, random: &mut Rng) {
+        for ends in &mut self.connections {
+            let is_between_nodes = ends.iter().all(|end| end.host < NODES);
+            if is_between_nodes && ends.iter().any(|end| end.host == node) && random.bool() {
+                for end in ends {
+                    end.held_until = end.held_until.max(until);
+                }
+            }
+        }
     }
 
     /// Takes what `host` has done with its sockets until `now`.
@@ -196,7 +211,7 @@ impl Network {
             trace.add(now, format_args!("{} sends {} bytes to {to}", end.host, bytes.len()), bytes);
 
             let arrival = self.links.arrival(end.host, to, bytes.len(), now);
-            end.packets.push_back((arrival, bytes.to_vec()));
+            end.packets.push_back((arrival.max(end.held_until), bytes.to_vec()));
             end.bytes += bytes.len();
             end.has_ended = bytes.is_empty();
             self.woken[end.host] |= bytes.len() >= FULL_SOCKET_BYTES_MIN;
@@ -246,6 +261,7 @@ impl End {
             bytes: 0,
             has_ended: false,
             is_blocked: false,
+            held_until: Duration::ZERO,
             retry_after: PACKET_RETRY,
         }
     }

@@ -37,7 +37,7 @@ impl Programs {
         for file in [&node, &preload] {
             ensure!(file.exists(), "{} is missing: use `cargo xtask node-sim`", file.display());
         }
-        Ok(Self { node, client, preload, mutation: None })
+        Ok(Self { node, client, preload, mutation: std::env::var(mutations::VARIABLE).ok() })
     }
 
     /// The command for `program`, which writes its output to `log`.

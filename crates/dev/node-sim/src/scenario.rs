@@ -71,6 +71,8 @@ pub(crate) enum Fault {
     Rollback,
     /// At the end, it restarts with some files damaged, or as they were at the beginning.
     Damage,
+    /// The same, but it is stopped at the beginning.
+    DamageAfterStop,
     Pause,
     /// No bytes pass between it and the other nodes.
     Isolation,
@@ -78,6 +80,8 @@ pub(crate) enum Fault {
     OneWayCut(usize),
     /// One in so many packets to it is many seconds late, and holds up only its own connection.
     LateBytes(u32),
+    /// Some of its connections to the other nodes hold their bytes until this time. New ones work.
+    StuckConnections(Duration),
     /// The other nodes reach it with this many bytes per second.
     SlowLink(u64),
     /// Its disk writes this many bytes per second.
@@ -131,17 +135,19 @@ const WORKLOADS: [Workload; 11] = [
 /// [`Scenario::add_faults`] chooses the numbers.
 const SLOWDOWNS: [Fault; 3] =
     [Fault::SlowLink(0), Fault::SlowDisk(0), Fault::SlowCpu(Duration::ZERO)];
-const FAILURES: [Fault; 13] = [
+const FAILURES: [Fault; 15] = [
     Fault::Restart(Restart::Stop),
     Fault::Restart(Restart::Kill),
     Fault::Restart(Restart::PowerCut),
     Fault::Damage,
+    Fault::DamageAfterStop,
     Fault::Restart(Restart::NewAddress),
     Fault::Rollback,
     Fault::Pause,
     Fault::Isolation,
     Fault::OneWayCut(0),
     Fault::LateBytes(0),
+    Fault::StuckConnections(Duration::ZERO),
     Fault::HungDisk(Duration::ZERO),
     Fault::FullDisk(0),
     Fault::StoreOutage,
@@ -185,8 +191,11 @@ impl Scenario {
             Load::Burst(_) if random.bool() => Vec::new(),
             Load::Burst(_) => FAILURES.into_iter().filter(|_| random.u8(..4) == 0).collect(),
         };
+        let strikes_all_at_once = seed % 4 == 3;
         for node in 0..NODES {
-            scenario.add_faults(node, &kinds, &mut random);
+            let mut same = random.clone();
+            let random = if strikes_all_at_once { &mut same } else { &mut random };
+            scenario.add_faults(node, &kinds, random);
         }
 
         scenario.changes.sort_by_key(|change| std::cmp::Reverse(change.at));
@@ -236,6 +245,7 @@ impl Scenario {
                 Fault::Restart(Restart::PowerCut | Restart::NewAddress)
                 | Fault::Rollback
                 | Fault::Damage
+                | Fault::DamageAfterStop
                 | Fault::StoreOutage
                     if node != self.victim =>
                 {
@@ -250,6 +260,9 @@ impl Scenario {
                 }
                 Fault::SlowLink(_) => Fault::SlowLink(random.u64(WORKING_LINK)),
                 Fault::SlowDisk(_) => Fault::SlowDisk(random.u64(500_000..5_000_000)),
+                Fault::StuckConnections(_) => {
+                    Fault::StuckConnections(Duration::from_millis(end_ms))
+                }
                 Fault::HungDisk(_) => Fault::HungDisk(Duration::from_millis(end_ms)),
                 Fault::SlowCpu(_) => Fault::SlowCpu(Duration::from_micros(random.u64(50..2_000))),
                 other => other,

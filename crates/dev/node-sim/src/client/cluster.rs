@@ -126,6 +126,18 @@ pub(super) async fn settle(time: LoadTime) {
 
 /// Waits for open transactions. Returns -1 if the group has no offset.
 pub(super) async fn committed_offset(cluster: Cluster, group: &str, name: &str, index: i32) -> i64 {
+    retry("fetch a committed offset", async || {
+        fetch_offset(&mut cluster.connect().await?, group, name, index).await
+    })
+    .await
+}
+
+pub(super) async fn fetch_offset(
+    client: &mut Client,
+    group: &str,
+    name: &str,
+    index: i32,
+) -> Result<i64> {
     let wanted = OffsetFetchRequestTopic::default()
         .with_name(topic(name))
         .with_partition_indexes(vec![index]);
@@ -134,15 +146,11 @@ pub(super) async fn committed_offset(cluster: Cluster, group: &str, name: &str, 
         .with_topics(Some(vec![wanted]))
         .with_require_stable(true);
 
-    retry("fetch a committed offset", async || {
-        let mut client = cluster.connect().await?;
-        let response = client.send_once(Target::Group(group), 7, &request, |_| Vec::new()).await?;
-        check(response.error_code)?;
+    let response = client.send_once(Target::Group(group), 7, &request, |_| Vec::new()).await?;
+    check(response.error_code)?;
 
-        let found = response.topics.first().and_then(|topic| topic.partitions.first());
-        let found = found.context("the response has no partition")?;
-        check(found.error_code)?;
-        Ok(found.committed_offset)
-    })
-    .await
+    let found = response.topics.first().and_then(|topic| topic.partitions.first());
+    let found = found.context("the response has no partition")?;
+    check(found.error_code)?;
+    Ok(found.committed_offset)
 }

@@ -14,6 +14,8 @@ use crate::scenario::{Load, Scenario};
 
 pub(crate) const ORDERS: &str = "orders";
 const LARGE_BYTES: usize = 100_000;
+/// Under a light load, further partitions get a record only every few seconds.
+const BUSY_PARTITIONS: i32 = 3;
 const BURST_PARTITIONS: i32 = 12;
 /// A burst has as many bytes as one link carries in this time.
 const BURST_SECONDS: u64 = 40;
@@ -25,7 +27,7 @@ pub(super) async fn run(scenario: &Scenario, time: LoadTime) -> Result<usize> {
         until_nodes_have_joined().await;
         (BURST_PARTITIONS, "100000000")
     } else {
-        (3, "250000")
+        (if load == Load::Light { BUSY_PARTITIONS + 3 } else { BUSY_PARTITIONS }, "250000")
     };
     let settings = [("internal.segment.bytes", segment_bytes), ("retention.ms", "-1")];
     create_topic(ORDERS, partitions, &settings).await;
@@ -53,7 +55,7 @@ async fn write(index: i32, scenario: &Scenario, time: LoadTime) -> Result<Writer
 
     while !time.is_over() {
         let is_large = match load {
-            Load::Light => writer.next_number.is_multiple_of(20),
+            Load::Light => index < BUSY_PARTITIONS && writer.next_number.is_multiple_of(20),
             Load::Heavy => true,
             Load::Burst(rate) => {
                 let bytes = writer.acknowledged.len() * LARGE_BYTES * BURST_PARTITIONS as usize;
@@ -66,7 +68,9 @@ async fn write(index: i32, scenario: &Scenario, time: LoadTime) -> Result<Writer
             fastrand::fill(&mut value);
         }
 
-        writer.write(b"", Some(&value)).await?;
+        if load != Load::Light || index < BUSY_PARTITIONS || fastrand::u8(..60) == 0 {
+            writer.write(b"", Some(&value)).await?;
+        }
         pause_up_to(if matches!(load, Load::Burst(_)) && !is_large { 2_000 } else { 200 }).await;
     }
 

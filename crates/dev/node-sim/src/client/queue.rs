@@ -76,6 +76,10 @@ pub(super) async fn run(time: LoadTime, has_no_faults: bool) -> Result<usize> {
     let History { accepted, rejected, .. } = history.into_inner();
     retry("find the rejected jobs in the dead-letter topic", async || {
         let lost = &rejected - &dead_letters().await?;
+        if !lost.is_empty() {
+            // A new leader continues with the dead letters only once a worker has come.
+            Worker::join().await?.fetch().await?;
+        }
         ensure!(lost.is_empty(), "it lacks {lost:?}");
         Ok(())
     })

@@ -58,7 +58,7 @@ impl Writer {
         Ok(Some(offset))
     }
 
-    /// Fails unless the partition has all acknowledged records, and those that a consumer has `seen`.
+    /// Fails unless the partition has all acknowledged records, and those that were `seen`.
     pub(super) async fn check_stored(&self, seen: &Stored) -> Result<()> {
         let stored = read(self.topic, self.index).await;
 

@@ -29,7 +29,11 @@ impl World<'_> {
             Fault::Restart(_) if begins => self.kill(node)?,
             Fault::Restart(restart) => self.restart(node, restart)?,
             Fault::Rollback | Fault::Damage if begins => files::save_copy(node)?,
-            Fault::Damage => {
+            Fault::DamageAfterStop if begins => {
+                host.process.as_mut().expect("it has no other fault").stop(self.now);
+                files::save_copy(node)?;
+            }
+            Fault::Damage | Fault::DamageAfterStop => {
                 self.kill(node)?;
                 self.damage(node)?;
                 self.start(node)?;
@@ -48,6 +52,10 @@ impl World<'_> {
             }
             Fault::OneWayCut(other) => links.change_cut(node, other, begins),
             Fault::LateBytes(odds) => links.delay_some(node, begins.then_some(odds)),
+            Fault::StuckConnections(until) if begins => {
+                self.network.hold_some(node, until, &mut self.random);
+            }
+            Fault::StuckConnections(_) => {}
             Fault::SlowLink(rate) => links.limit(node, begins.then_some(rate)),
             Fault::FullDisk(free) => files::limit_space(node, begins.then_some(free))?,
             Fault::StoreOutage => files::set_store_read_only(begins)?,

@@ -24,7 +24,8 @@ use kafka_protocol::protocol::Request;
 use tokio::time::Instant;
 
 use super::cluster::{
-    Cluster, check, code_of, committed_offset, connect, create_topic, describe, settle, with_client,
+    Cluster, check, code_of, committed_offset, connect, create_topic, describe, fetch_offset,
+    settle, with_client,
 };
 use super::waiting::{LoadTime, attempt, now, pause_up_to, retry};
 use crate::scenario::Protocol;
@@ -47,6 +48,19 @@ struct History {
     confirmed: BTreeMap<i32, i64>,
     unconfirmed: BTreeSet<(i32, i64)>,
     commits: i64,
+}
+
+impl History {
+    fn check(&self, index: i32, found: i64) -> Result<()> {
+        let confirmed = self.confirmed.get(&index).copied().unwrap_or(-1);
+
+        let is_right = found == confirmed || self.unconfirmed.contains(&(index, found));
+        ensure!(
+            is_right,
+            "partition {index} has the offset {found}, and {confirmed} was confirmed"
+        );
+        Ok(())
+    }
 }
 
 struct Member<'a> {
@@ -80,13 +94,8 @@ pub(super) async fn run(protocol: Protocol, time: LoadTime) -> Result<usize> {
     while !new_member().run(|member| member.owned.len() == PARTITIONS as usize).await? {}
 
     let history: History = history.into_inner();
-    for (index, confirmed) in history.confirmed {
-        let found = committed_offset(Cluster::Original, GROUP, CLICKS, index).await;
-        let is_right = found == confirmed || history.unconfirmed.contains(&(index, found));
-        ensure!(
-            is_right,
-            "partition {index} has the offset {found}, and {confirmed} was confirmed"
-        );
+    for index in 0..PARTITIONS {
+        history.check(index, committed_offset(Cluster::Original, GROUP, CLICKS, index).await)?;
     }
     Ok(history.commits as usize - history.unconfirmed.len())
 }
@@ -123,7 +132,7 @@ impl<'a> Member<'a> {
             }
 
             if let Some(index) = fastrand::choice(&self.owned) {
-                self.commit(*index).await;
+                self.read_and_commit(*index).await?;
             }
             pause_up_to(800).await;
         }
@@ -180,7 +189,18 @@ impl<'a> Member<'a> {
         .await
     }
 
-    async fn commit(&mut self, index: i32) {
+    /// Looks before it commits, because a later commit would hide a lost one.
+    async fn read_and_commit(&mut self, index: i32) -> Result<()> {
+        let fetch = async |client: &mut Client| fetch_offset(client, GROUP, CLICKS, index).await;
+        let Ok(found) = attempt(with_client(&mut self.client, fetch)).await else { return Ok(()) };
+        let verdict = self.history.borrow().check(index, found);
+
+        // A coordinator that was replaced can still respond, but not commit.
+        if self.commit(index).await { verdict } else { Ok(()) }
+    }
+
+    /// Returns whether the commit was confirmed.
+    async fn commit(&mut self, index: i32) -> bool {
         let offset = {
             let mut history = self.history.borrow_mut();
             history.commits += 1;
@@ -210,5 +230,6 @@ impl<'a> Member<'a> {
         } else {
             history.unconfirmed.insert((index, offset));
         }
+        result.is_ok()
     }
 }

@@ -13,7 +13,7 @@ const SUBTOPOLOGY: &str = "0";
 
 pub(super) async fn heartbeat(member: &mut Member<'_>) -> Result<()> {
     let partitions = member.owned.iter().copied().collect();
-    let owned = TaskIds { subtopology_id: text(SUBTOPOLOGY), partitions, ..TaskIds::default() };
+    let owned = TaskIds { subtopology_id: text(SUBTOPOLOGY), partitions };
     let request = StreamsGroupHeartbeatRequest {
         group_id: group_id(GROUP),
         member_id: text(&member.id),

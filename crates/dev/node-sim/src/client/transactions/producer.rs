@@ -20,6 +20,7 @@ use kafka_protocol::protocol::Request;
 
 use super::{GROUP, PARTITIONS, PAYMENTS};
 use crate::client::cluster::{check, code_of, connect, describe, with_client};
+use crate::client::reader::read;
 use crate::client::waiting::{attempt, now, pause_up_to, retry};
 use crate::client::writer::{new_batch, produce, request};
 
@@ -78,6 +79,9 @@ impl Producer {
     /// Like a batch that arrives after its transaction's end. Version 2 would begin another one.
     pub(super) async fn write_outside_a_transaction(&mut self) -> Result<()> {
         if !self.is_version_2 {
+            // Until its marker is there, the partition would add the batch to the last transaction.
+            read(PAYMENTS, 0).await;
+
             self.needs_new_epoch = true;
             let is_refused = self.produce(0, u64::MAX).await.is_err();
             ensure!(is_refused, "a record was appended outside of a transaction");
