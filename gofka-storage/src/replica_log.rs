@@ -1,6 +1,6 @@
 //! The log as the runner of `gofka_core::replica` knows it.
 //!
-//! Called through that runner, by the server's `partition/` and by the simulator.
+//! Called through that runner, by the server's `partition/`.
 
 use crate::dirs::LogDirs;
 use crate::error::AppendError;

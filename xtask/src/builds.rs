@@ -15,7 +15,7 @@ pub(crate) fn tests() -> Result<Built, String> {
     test_build(&ALL_TESTS)
 }
 
-/// The same with an unoptimized simulator: a few seeds take less time than optimizing it.
+/// The same with an unoptimized `gofka-sim`: a few seeds take less time than optimizing it.
 pub(crate) fn first_tier_tests() -> Result<Built, String> {
     test_build(&[&ALL_TESTS[..], &["--config=profile.dev.package.gofka-sim.opt-level=0"]].concat())
 }

@@ -44,7 +44,7 @@ pub(crate) enum Command {
     Faults(faults::Options),
     /// Have clusters go from an earlier release to today's program under load
     Upgrade(upgrade::Options),
-    /// Run simulated clusters by their seeds, and check what must hold
+    /// Simulate operators who restore, take over, copy and move clusters
     Sim(sim::Options),
     /// Run the shipped binary as a cluster on simulated time, with the faults of each seed
     NodeSim(sim::Options),

@@ -1,7 +1,4 @@
-//! `cargo xtask sim`: runs simulated clusters, thousands of them, until one does not hold.
-//!
-//! The worlds are those of `gofka-sim`; its tests run the first two hundred.
-//! `cargo xtask node-sim` does the same with `gofka-node-sim`.
+//! `cargo xtask node-sim` and `cargo xtask sim`: build and run `gofka-node-sim` and `gofka-sim`.
 
 use clap::Args;
 

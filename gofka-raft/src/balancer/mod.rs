@@ -1,8 +1,7 @@
 //! Decides the balancer's next step from the metadata, without IO (ADR 22).
 //!
 //! One broker runs a [`Driver`]: it collects the disk reports, plans, and asks the controller to
-//! start a few moves at a time. Everything that has to outlast that broker is in the metadata. The
-//! simulator runs the same code.
+//! start a few moves at a time. Everything that has to outlast that broker is in the metadata.
 
 mod driver;
 mod settings;

@@ -2,7 +2,7 @@
 //!
 //! Each voter stores how far it has seen the other voters get. A voter that is behind what another
 //! one has seen was restored from a copy. It has forgotten entries that it helped to commit, so its
-//! vote could elect a leader that lacks them. There is no IO here; the simulator runs this too.
+//! vote could elect a leader that lacks them. There is no IO here.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,7 +1,6 @@
 //! Decides when a partition without a leader stops waiting for absent replicas (ADR 29).
 //!
-//! Each broker times the waits by itself, so a restart never shortens one. There is no IO here; the
-//! simulator runs this too.
+//! Each broker times the waits by itself, so a restart never shortens one. There is no IO here.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -6,7 +6,7 @@
 //! with which the process was registered, so that an older copy of a directory does not count as
 //! complete.
 //!
-//! Called by the server and by the simulator when a broker registers, and by `open` and `close`.
+//! Called by the server when a broker registers, and by `open` and `close`.
 
 use super::{Dir, LogDirs};
 use crate::disk;

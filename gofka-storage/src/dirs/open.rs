@@ -29,7 +29,7 @@ impl LogDirs {
         Self::open_on(&Disk::new(options.max_open_files), dirs, options)
     }
 
-    /// Opens one directory on a disk that loses its power when a test or the simulator says so.
+    /// Opens one directory on a disk that loses its power when a test says so.
     pub fn open_with_power_loss(
         dir: &Path,
         options: &DirOptions,

@@ -1,4 +1,4 @@
-//! Simulates power losses for tests and for the simulator: bytes and names that were synced stay,
+//! Simulates power losses for tests: bytes and names that were synced stay,
 //! others stay in part, or not at all, or have reached the disk out of order.
 //!
 //! A [`PowerLoss`] stands between a [`Disk`](super::Disk) and the real file system. It changes

@@ -34,6 +34,7 @@ pub(super) const LONG: &[&str] = &[
     "clients python_package::",
     "clients scenarios::",
     "gofka_server broker::cluster_tests::",
+    "nodes ",
     "protocol requests::",
     "protocol rights::",
     "storage crashes::",
@@ -44,7 +45,7 @@ pub(super) const LONG: &[&str] = &[
 ];
 
 /// These only compute. One at a time runs beside the other tests, with the lowest priority.
-pub(super) const BACKGROUND: &[&str] = &["mutations ", "worlds more_"];
+pub(super) const BACKGROUND: &[&str] = &["nodes more_", "worlds more_"];
 
 /// How a test shares the machine. Tests start in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -34,14 +34,11 @@ const CI: &[&str] = &[
     "gofka_storage tests::holes::no_bit_of_any_batchs_offset_",
     "gofka_tls tests::cas_that_sign_each_other_",
     "hostile_bodies no_body_harms",
-    "mutations ",
-    "nodes ",
+    "nodes more_",
     "objects model::",
     "rest_api compaction::compaction_changes_no_response_",
-    "worlds consumers_read_from_the_store_",
     "worlds more_",
     "worlds no_accepted_command_",
-    "worlds the_same_seed_",
 ];
 
 /// The tests that only the gate or the search runs.

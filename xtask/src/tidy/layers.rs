@@ -210,11 +210,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
         ],
         &["openraft", "rdkafka", "openssl"],
     ),
-    (
-        "gofka-sim",
-        &["core", "auth", "balance", "groups", "mirror", "raft", "registry", "storage", "tiered"],
-        NETWORK,
-    ),
+    ("gofka-sim", &["core", "auth", "mirror", "raft", "storage", "tiered"], NETWORK),
     ("gofka-node-sim", &["core", "wire", "client", "sim-preload"], &[]),
     ("gofka-sim-preload", &[], &[]),
     ("compat-tests", &[], &[]),

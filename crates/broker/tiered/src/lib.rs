@@ -1,7 +1,7 @@
 //! Tiered storage and backups in an object store: the layout of the bucket, uploads, reads, and the
 //! deletion of unused objects.
 //!
-//! The server's `tiered/` runs this, and so does the simulator. Only `read/` and `store/client.rs`
+//! The server's `tiered/` runs this, and so does `gofka-sim`. Only `read/` and `store/client.rs`
 //! need tokio: everything else awaits nothing but a [`Store`] and an [`upload::Runtime`]. The
 //! metadata is in `gofka_core::tiered`, and ADRs 26 and 30 explain the design.
 

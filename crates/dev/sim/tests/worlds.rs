@@ -1,66 +1,10 @@
-//! The worlds of the first seeds pass, and the same seed gives the same world.
-
-use std::ops::Range;
+//! The first seeds of each model pass, and each deliberate shortcut is found.
+//!
+//! The CI tier runs the tests whose names start with `more_`.
 
 use gofka_sim::{
-    Absence, MigrationShortcut, MirrorShortcut, Mirrored, Options, Shortcut, run, run_migration,
-    run_mirror, run_operators,
+    MigrationShortcut, MirrorShortcut, Mirrored, Shortcut, run_migration, run_mirror, run_operators,
 };
-
-fn all_hold(seeds: Range<u64>) {
-    if let Some(failure) = seeds.into_iter().find_map(|seed| run(seed, Options::default()).err()) {
-        panic!("{failure}\ncargo xtask sim --seed {} --trace shows all of it", failure.seed);
-    }
-}
-
-#[test]
-fn seeds_0_to_20_hold() {
-    all_hold(0..20);
-}
-
-// The CI tier runs the tests whose names start with `more_`. There are several, so that they can
-// run side by side.
-#[test]
-fn more_seeds_20_to_80_hold() {
-    all_hold(20..80);
-}
-
-#[test]
-fn more_seeds_80_to_140_hold() {
-    all_hold(80..140);
-}
-
-#[test]
-fn more_seeds_140_to_200_hold() {
-    all_hold(140..200);
-}
-
-#[test]
-fn more_outages_after_which_a_node_stays_down_end_in_time() {
-    for (absence, seed) in Absence::ALL.into_iter().flat_map(|it| [(it, 0), (it, 1), (it, 2)]) {
-        if let Err(failure) = run(seed, Options { absence: Some(absence), ..Options::default() }) {
-            panic!("{absence:?}: {failure}");
-        }
-    }
-}
-
-#[test]
-fn consumers_read_from_the_store_in_the_same_way_with_the_same_seed() {
-    for seed in [9, 29] {
-        let once = run(seed, Options::default()).unwrap();
-        assert!(once.downloads > 0, "seed {seed}");
-        assert_eq!(once, run(seed, Options::default()).unwrap(), "seed {seed}");
-    }
-}
-
-#[test]
-fn the_same_seed_makes_the_same_world() {
-    for seed in [2, 3, 4, 1_000_003] {
-        let once = run(seed, Options::default()).unwrap();
-        let again = run(seed, Options::default()).unwrap();
-        assert_eq!(once, again, "seed {seed}");
-    }
-}
 
 #[test]
 fn no_accepted_command_of_an_operator_reduces_what_can_be_restored() {

@@ -46,11 +46,12 @@ pub(super) fn gate() -> Vec<Part> {
 pub(super) fn search() -> Vec<Part> {
     let mut parts = vec![
         tier("first", first_tier).in_search(4),
-        Part::new("simulator", |seed, _| work::simulate("", seed, 2000))
+        Part::new("simulator", |seed, _| work::simulate("node-sim", seed, 300))
             .testing(Sources)
             .seeded()
             .in_search(20),
-        Part::new("operators", |seed, _| work::simulate("--operators", seed, 470))
+        Part::new("mutations", |_, _| work::find_mutations()).testing(Sources).in_search(60),
+        Part::new("operators", |seed, _| work::simulate("sim", seed, 470))
             .testing(Sources)
             .seeded()
             .in_search(5),

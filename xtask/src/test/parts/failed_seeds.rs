@@ -19,30 +19,7 @@ pub(super) const OF_BINARY: &[&str] = &[
 ];
 
 /// These compile the broker's sources.
-pub(super) const OF_SOURCES: &[&str] = &[
-    "sim --seed 1",
-    "sim --seed 56",
-    "sim --seed 116",
-    "sim --seed 125",
-    "sim --seed 203",
-    "sim --seed 251",
-    "sim --seed 275",
-    "sim --seed 447",
-    "sim --seed 516",
-    "sim --seed 752",
-    "sim --seed 923",
-    "sim --seed 933",
-    "sim --seed 986",
-    "sim --seed 1054",
-    "sim --seed 1107",
-    "sim --seed 1410",
-    "sim --seed 1470",
-    "sim --seed 1519",
-    "sim --seed 1671",
-    "sim --seed 2175",
-    "sim --seed 2286",
-    "sim --operators --seed 154",
-];
+pub(super) const OF_SOURCES: &[&str] = &["sim --seeds 154..155"];
 
 pub(super) fn part(name: &str, lines: &'static [&str]) -> Part {
     Part::new(name, move |_, tally| {

@@ -33,8 +33,13 @@ pub(super) fn packages() -> Result<(), String> {
     dist::run_for_host(builds::given_binary())
 }
 
-pub(super) fn simulate(flags: &str, first_seed: u64, seeds: u64) -> Result<(), String> {
-    xtask(&format!("sim {flags} --seeds {first_seed}..{}", first_seed + seeds), &[])
+pub(super) fn simulate(command: &str, first_seed: u64, seeds: u64) -> Result<(), String> {
+    xtask(&format!("{command} --seeds {first_seed}..{}", first_seed + seeds), &[])
+}
+
+pub(super) fn find_mutations() -> Result<(), String> {
+    xtask("node-sim --seeds 0..5000 --mutations", &[])?;
+    xtask("node-sim --mutation-tests", &[])
 }
 
 /// The fault runs need a process of their own, which starts itself again in namespaces.

@@ -3,8 +3,7 @@
 //! A state machine holds the state of one partition of an internal topic. It decides a command and
 //! returns a [`Step`]: records, replies and events. Its [`Runner`] appends the records, passes each
 //! to [`StateMachine::replay`], and reports what must be committed before a reply is sent. After a
-//! failed append, the machine is dropped and loaded again from its log by [`replay_batch`]. The
-//! broker and the simulator share this code.
+//! failed append, the machine is dropped and loaded again from its log by [`replay_batch`].
 //!
 //! **Invariant:** only `replay` and `replay_marker` change durable state (what a restart restores).
 //! Only the other methods change timers and waiting requests.

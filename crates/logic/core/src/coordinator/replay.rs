@@ -1,6 +1,6 @@
 //! Loading a shard: the batches of its log, replayed into an empty state machine.
 //!
-//! Called by the broker and by the simulator, which read the log from its start to its end.
+//! Called by the broker, which reads the log from its start to its end.
 
 use super::{Decoded, LogRecord, RecordError, StateMachine};
 use crate::ids::Offset;

@@ -1,7 +1,7 @@
 //! Runs a state machine over its log: commands are decided, their records appended and replayed,
 //! and their replies released.
 //!
-//! Owned by a shard of the broker, or of the simulator, which calls it from one place at a time.
+//! Owned by a shard of the broker, which calls it from one place at a time.
 //! What else a shard needs stays with its owner: a lock, timers, and the wait for a commit.
 //!
 //! The calls come in this order: [`Runner::start`] once, then commands, timers and markers as they

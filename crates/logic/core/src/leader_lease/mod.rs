@@ -2,8 +2,8 @@
 //!
 //! A broker leads until the controllers elect another one. An isolated broker cannot learn of that
 //! election, so it has to stop in time. [`LeaderLease`] is the broker's side, and [`BrokerLeases`]
-//! is the active controller's. The broker's `replication/leader_lease.rs`, `gofka-raft` and the
-//! simulator run both. The timeouts that depend on each other are in [`times`].
+//! is the active controller's. The broker's `replication/leader_lease.rs` and `gofka-raft`
+//! run them. The timeouts that depend on each other are in [`times`].
 //!
 //! Both sides count from the same response. The broker notes when it responds to a message of the
 //! controller. The controller's next message proves that the response has arrived, so the

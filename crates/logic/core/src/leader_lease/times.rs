@@ -1,6 +1,6 @@
 //! The timeouts between brokers and controllers. A change that breaks their order does not compile.
 //!
-//! The broker and the simulator both take them from here. All of them are measured on monotonic
+//! All of them are measured on monotonic
 //! clocks, each by the process that waits. Such a clock stops while a machine is suspended.
 
 use std::time::Duration;

@@ -2,7 +2,7 @@
 //! in-sync replicas (ISR) and the high watermark, and how a follower handles a fetch response.
 //!
 //! [`PartitionRunner`] runs all of that for one replica, over a log and with effects that belong to
-//! its owner: the server's `partition/`, or the simulator. Each leader epoch has a [`Leader`].
+//! its owner: the server's `partition/`. Each leader epoch has a [`Leader`].
 //! Time is an argument; nothing here reads or writes but through them. Behaviour follows Kafka's
 //! `Partition` and `AbstractFetcherThread` (KIP-101, 279, 497, 595, 841, 903, 966).
 //!

@@ -1,9 +1,8 @@
 //! Runs one replica of a partition: its leader, its leader epoch and its high watermark.
 //!
-//! Owned by a partition of the broker, or of the simulator: both take the same steps in the same
-//! order. That state changes when records are appended or synced, followers fetch, time passes,
-//! settings change, or the metadata changes. Most of these events take the same path through this
-//! file:
+//! Owned by a partition of the broker. That state changes when records are appended or synced,
+//! followers fetch, time passes, settings change, or the metadata changes. Most of these events
+//! take the same path through this file:
 //!
 //! 1. [`PartitionRunner::raise_high_watermark`] takes the progress of the replica's own log,
 //! 2. the leader's state machine decides what is committed now (`decide`),

@@ -1,7 +1,7 @@
 //! The follower's decisions about one partition of a replication stream: which appends it takes,
 //! what it acknowledges, and when it waits for a sync.
 //!
-//! The server's `replication/stream/receiver.rs` and the simulator both run this.
+//! The server's `replication/stream/receiver.rs` runs this.
 
 use super::following::Following;
 use super::stream::{Acknowledgement, Append};

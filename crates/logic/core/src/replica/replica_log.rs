@@ -1,7 +1,6 @@
 //! The log of a replica, as far as its runner knows it.
 //!
-//! `gofka-storage` implements both traits, so that the broker and the simulator use its log in the
-//! same way.
+//! `gofka-storage` implements both traits.
 
 use crate::ids::{LeaderEpoch, Offset};
 use crate::record::Batch;

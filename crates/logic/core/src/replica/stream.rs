@@ -4,7 +4,7 @@
 //! A follower subscribes at the end of its log, and the leader compares the logs as for a fetch.
 //! From then on, each [`Append`] begins where the last one ended. Anything else ends the
 //! subscription, and the follower fetches again: truncations and errors exist only in fetches.
-//! The server's `replication/stream/` and the simulator both run this. The follower's decisions are
+//! The server's `replication/stream/` runs this. The follower's decisions are
 //! in `receiving.rs`.
 
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
 //! What a shard knows of its cluster: topics, racks and the settings of groups.
 //!
-//! The broker provides a view of each metadata image; the simulator and tests build their own.
+//! The broker provides a view of each metadata image; tests build their own.
 
 use std::collections::BTreeMap;
 use std::fmt;
