@@ -30,7 +30,7 @@ def begin(cluster: Broker, topic: str) -> Producer:
     producer = Producer({"bootstrap.servers": cluster.bootstrap_servers, "transactional.id": topic})
     producer.init_transactions(LIMIT)
     producer.begin_transaction()
-    producer.produce(topic, b"aborted")
+    producer.produce(topic, b"transactional")
     producer.flush(LIMIT)
     return producer
 
@@ -98,7 +98,7 @@ def test_the_depth_leaves_out_compacted_and_uncommitted_records() -> None:
 
         producer = begin(broker, "open")
         assert listed(broker, "open")[0]["depth"] == 0
-        assert "1 records of queue open wait for an open transaction" in list_warnings(broker)
+        assert "an open transaction holds back 1 record of queue open" in list_warnings(broker)
 
         producer.commit_transaction(LIMIT)
         until(lambda: listed(broker, "open")[0]["depth"] == 1)

@@ -243,7 +243,9 @@ impl Proposer {
                     return Err(NotDecided::Unknown);
                 }
                 Ok(Err(ClientWriteError::ChangeMembershipError(error))) => {
-                    return Err(NotDecided::Refused(unavailable(&error)));
+                    let text = format!("The controller is not available: {error}");
+                    let refusal = ApiError::new(ErrorCode::BrokerNotAvailable, text);
+                    return Err(NotDecided::Refused(refusal));
                 }
             }
         }
@@ -318,9 +320,4 @@ fn replay(image: &mut MetadataImage, records: Vec<MetadataRecord>) -> Vec<Vec<u8
 fn no_answer(why: &str) -> ApiError {
     let text = format!("The controllers did not respond in time: {why}.");
     ApiError::new(ErrorCode::RequestTimedOut, text)
-}
-
-fn unavailable(why: &dyn std::fmt::Display) -> ApiError {
-    let text = format!("The controller is not available: {why}");
-    ApiError::new(ErrorCode::BrokerNotAvailable, text)
 }

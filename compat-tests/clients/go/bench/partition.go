@@ -38,6 +38,12 @@ func create(o options) map[string]float64 {
 	_, err := admin.CreateTopic(context.Background(), int32(o.partitions), replicas, configs, o.topic)
 	must(err)
 	w.firstPartition(o.topic)
+
+	// Kafka names the leader of a new partition before that broker accepts its records.
+	persist("all leaders serve the topic", func() bool {
+		ends, err := admin.ListEndOffsets(context.Background(), o.topic)
+		return err == nil && ends.Error() == nil && len(ends[o.topic]) == o.partitions
+	})
 	return map[string]float64{}
 }
 

@@ -86,14 +86,7 @@ func partitionsByLeader(o options) map[string][]int32 {
 
 	c := client(o)
 	defer c.Close()
-	admin := kadm.NewClient(c)
-
-	// Kafka names the leader of a new partition before that broker accepts its records.
-	persist("all leaders serve the topic", func() bool {
-		ends, err := admin.ListEndOffsets(context.Background(), o.topic)
-		return err == nil && ends.Error() == nil && len(ends[o.topic]) == o.partitions
-	})
-	metadata, err := admin.Metadata(context.Background(), o.topic)
+	metadata, err := kadm.NewClient(c).Metadata(context.Background(), o.topic)
 	must(err)
 
 	for _, broker := range metadata.Brokers {

@@ -155,9 +155,10 @@ fn depth_warnings(group: &str, counts: &Counts) -> Vec<String> {
     let without_jobs = counts.values().filter(|counts| counts.due == Some(0));
     let uncommitted: i64 = without_jobs.map(|counts| counts.uncommitted).sum();
     if uncommitted > 0 {
+        let records = if uncommitted == 1 { "record" } else { "records" };
         warnings.push(format!(
-            "{uncommitted} records of queue {group} wait for an open transaction, and do not count \
-             for its depth; see gofka transaction list"
+            "an open transaction holds back {uncommitted} {records} of queue {group}, which its \
+             depth leaves out; see gofka transaction list"
         ));
     }
     warnings
