@@ -100,6 +100,9 @@ impl Journal {
                 buffer.resize(end.max(buffer.len()), 0);
                 new.read(&mut buffer[filled + HEADER_BYTES..end])?;
                 file.add(log);
+                if new.to.position - new.from.position > SMALL_ENTRY_BYTES_MAX {
+                    self.has_medium_entries.store(true, Ordering::Relaxed);
+                }
                 new.header(log).write(file.tag(position + filled as u64), &mut buffer[filled..end]);
                 filled = end;
                 Some(new.to)

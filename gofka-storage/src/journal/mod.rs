@@ -42,14 +42,25 @@ pub struct Journal {
     /// Held while it is cleared.
     spare: Mutex<JournalFile>,
     prefers_segments: AtomicBool,
+    has_medium_entries: AtomicBool,
 }
 
 impl Journal {
     pub(crate) fn new(health: &Arc<DirHealth>) -> Arc<Self> {
         let file = |name| Mutex::new(JournalFile::new(health.path().join(name)));
         let [current, spare] = names::JOURNAL.map(file);
-        let prefers_segments = AtomicBool::new(false);
-        Arc::new(Self { health: Arc::clone(health), current, spare, prefers_segments })
+        Arc::new(Self {
+            health: Arc::clone(health),
+            current,
+            spare,
+            prefers_segments: AtomicBool::new(false),
+            has_medium_entries: AtomicBool::new(false),
+        })
+    }
+
+    /// Whether commits since the last call have taken entries that preferred segments would take.
+    pub fn take_has_medium_entries(&self) -> bool {
+        self.has_medium_entries.swap(false, Ordering::Relaxed)
     }
 
     /// Whether later commits take only small entries, so that few bytes are written twice.

@@ -176,6 +176,7 @@ fn with_segments_preferred_only_small_entries_are_taken_and_each_byte_counts_onc
         journal.prefer_segments(prefers_segments);
         append(&log, &batch(&"x".repeat(bytes), 1));
         assert_eq!(commit(&dirs, &[&log])[0].is_some(), is_taken, "{bytes}");
+        assert_eq!(journal.take_has_medium_entries(), !prefers_segments);
     }
 
     log.sync().unwrap();

@@ -113,6 +113,8 @@ impl Flusher {
     pub(super) fn request(&self, partition: &Arc<Partition>) {
         if partition.flush_state().note_append() {
             self.push(partition);
+        } else {
+            self.shared.journal.remind();
         }
     }
 

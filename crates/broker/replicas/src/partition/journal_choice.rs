@@ -38,6 +38,8 @@ pub(super) struct PathChoice {
     since: (MonotonicMs, u64),
     is_settling: bool,
     commit_time: Duration,
+    /// Without such entries in this period, a trial would fail, and only delay the next one.
+    has_medium_entries: bool,
 }
 
 impl PathChoice {
@@ -48,11 +50,13 @@ impl PathChoice {
             since: (now, durable_bytes),
             is_settling: true,
             commit_time: Duration::ZERO,
+            has_medium_entries: false,
         }
     }
 
-    pub(super) fn note_commit(&mut self, time: Duration) {
+    pub(super) fn note_commit(&mut self, time: Duration, has_medium_entries: bool) {
         self.commit_time += time;
+        self.has_medium_entries |= has_medium_entries;
     }
 
     /// The choice for the next commit. `durable_bytes` counts both paths.
@@ -62,7 +66,7 @@ impl PathChoice {
         if time >= MEASURE {
             let rate = (durable_bytes - self.since.1) as f64 / time.as_secs_f64();
             let is_busy = self.commit_time.div_duration_f64(time) >= BUSY_SHARE;
-            let next = self.next_path(now, rate, is_busy);
+            let next = self.next_path(now, rate, is_busy && self.has_medium_entries);
 
             self.path = next.unwrap_or(self.path);
             self.begin_period(now, durable_bytes, next.is_some());
@@ -76,12 +80,13 @@ impl PathChoice {
         self.since = (now, durable_bytes);
         self.is_settling = is_settling;
         self.commit_time = Duration::ZERO;
+        self.has_medium_entries = false;
     }
 
     /// `None` if the path stays.
-    fn next_path(&mut self, now: MonotonicMs, rate: f64, is_busy: bool) -> Option<Path> {
+    fn next_path(&mut self, now: MonotonicMs, rate: f64, may_gain: bool) -> Option<Path> {
         match self.path {
-            Path::Journal { next_trial } => (is_busy && now >= next_trial).then(|| {
+            Path::Journal { next_trial } => (may_gain && now >= next_trial).then(|| {
                 Path::Segments { rate_to_beat: rate * GAIN_MIN, until: now.after(SEGMENTS_TIME) }
             }),
             Path::Segments { rate_to_beat, .. } if rate <= rate_to_beat => {
@@ -107,11 +112,13 @@ mod tests {
         choice: PathChoice,
         now: MonotonicMs,
         bytes: u64,
+        has_medium_entries: bool,
     }
 
     impl Directory {
         fn new() -> Self {
-            Self { choice: PathChoice::new(MonotonicMs(0), 0), now: MonotonicMs(0), bytes: 0 }
+            let now = MonotonicMs(0);
+            Self { choice: PathChoice::new(now, 0), now, bytes: 0, has_medium_entries: true }
         }
 
         /// Offers a load for ten minutes, and returns the share of the segments in percent. The
@@ -125,7 +132,8 @@ mod tests {
                     steps_with_segments += 1;
                 } else {
                     self.bytes += offered.min(journal);
-                    self.choice.note_commit(STEP * offered.min(journal) as u32 / journal as u32);
+                    let time = STEP * offered.min(journal) as u32 / journal as u32;
+                    self.choice.note_commit(time, self.has_medium_entries);
                 }
                 self.now = self.now.after(STEP);
             }
@@ -140,6 +148,15 @@ mod tests {
         assert_eq!(directory.run(200, 60, 110), 97);
         assert_eq!(directory.run(200, 60, 20), 3);
         assert!(directory.run(200, 60, 110) > 85);
+    }
+
+    #[test]
+    fn a_load_of_small_entries_does_not_delay_the_trial_for_a_later_load() {
+        let mut directory = Directory { has_medium_entries: false, ..Directory::new() };
+        assert_eq!(directory.run(200, 60, 60), 0);
+
+        directory.has_medium_entries = true;
+        assert!(directory.run(200, 60, 110) >= 97);
     }
 
     #[test]

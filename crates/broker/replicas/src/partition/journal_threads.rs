@@ -4,6 +4,7 @@
 //! round accumulates. A second thread clears the journal, which syncs the segments, and trims it.
 //! Neither starts before the directory has been busy.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -53,6 +54,8 @@ pub(super) struct JournalThreads<P> {
     fill_limit: Mutex<FillLimit>,
     clock: Clock,
     state: Mutex<State<P>>,
+    /// Whether `state` has partitions.
+    has_queue: AtomicBool,
     has_partitions: Arc<Condvar>,
     has_entries: Condvar,
 }
@@ -114,6 +117,7 @@ impl<P: Journaled> JournalThreads<P> {
             fill_limit,
             clock,
             state,
+            has_queue: AtomicBool::new(false),
             has_partitions,
             has_entries,
         })
@@ -130,9 +134,17 @@ impl<P: Journaled> JournalThreads<P> {
             return false;
         }
         state.partitions.push(partition.clone());
+        self.has_queue.store(true, Ordering::Relaxed);
         drop(state);
         shared_sync::wake(&self.has_partitions);
         true
+    }
+
+    /// Wakes the commit thread for partitions that another thread has queued.
+    pub(super) fn remind(&self) {
+        if self.has_queue.load(Ordering::Relaxed) {
+            shared_sync::wake(&self.has_partitions);
+        }
     }
 
     /// Returns whether both threads run.
@@ -163,7 +175,7 @@ impl<P: Journaled> JournalThreads<P> {
             if results.iter().any(Option::is_some) {
                 let time = watch.elapsed();
                 partitions[0].count(time);
-                choice.note_commit(time);
+                choice.note_commit(time, self.journal.take_has_medium_entries());
             }
             for (partition, synced) in partitions.into_iter().zip(results) {
                 partition.end(synced);
@@ -185,6 +197,7 @@ impl<P: Journaled> JournalThreads<P> {
         let mut state = self.state.lock();
         let is_idle = |it: &mut State<P>| it.partitions.is_empty() && !it.is_stopping;
         self.has_partitions.wait_while(&mut state, is_idle);
+        self.has_queue.store(false, Ordering::Relaxed);
         Some(std::mem::take(&mut state.partitions)).filter(|partitions| !partitions.is_empty())
     }
 

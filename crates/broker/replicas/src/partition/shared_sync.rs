@@ -2,6 +2,7 @@
 //!
 //! An idle journal thread would begin its commit at the first append, and the others would wait for
 //! a second sync. The partitions are queued as usual, and only the call that wakes it is put off.
+//! Another thread's append to a queued partition wakes it too, because this one may hang on a disk.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -36,6 +37,7 @@ pub fn with_shared_sync<T>(append: impl FnOnce() -> T) -> T {
 /// Wakes the journal thread that waits on `thread`, now or at the end of `with_shared_sync`.
 pub(super) fn wake(thread: &Arc<Condvar>) {
     TO_WAKE.with_borrow_mut(|later| match later {
+        Some(threads) if threads.iter().any(|known| Arc::ptr_eq(known, thread)) => {}
         Some(threads) => threads.push(thread.clone()),
         None => {
             thread.notify_one();

@@ -84,6 +84,32 @@ async fn a_write_to_one_directory_does_not_wait_for_another() {
 }
 
 #[tokio::test]
+async fn a_request_that_hangs_after_its_first_append_holds_up_no_other() {
+    let mut fixture = Fixture::start("fsync").await;
+    fixture.create("t", 1, 1).await;
+    let partition = fixture.partition(0);
+    for _ in 0..40 {
+        commit(&partition, 1).await;
+    }
+
+    let (resume, hang) = std::sync::mpsc::sync_channel::<()>(0);
+    let hanging = partition.clone();
+    let request = std::thread::spawn(move || {
+        with_shared_sync(|| {
+            append(&hanging, 1);
+            hang.iter().count()
+        })
+    });
+    // It is taken only after the append.
+    resume.send(()).unwrap();
+
+    append(&partition, 1);
+    until(|| safe(&partition) == 42).await;
+    drop(resume);
+    request.join().unwrap();
+}
+
+#[tokio::test]
 async fn a_topic_deleted_during_a_round_is_no_matter_for_the_others() {
     let mut fixture = Fixture::start("fsync").await;
     fixture.create("t", 1, 100).await;
