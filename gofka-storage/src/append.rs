@@ -2,7 +2,7 @@
 //!
 //! Called by the partition's leader (`append_as_leader`) and, in `follower_append`, for batches
 //! that already have offsets. One append at a time, under the log's writer lock. Records are
-//! neither copied nor decoded: a changed header goes out in front of the payload.
+//! not decoded: a changed header goes out in front of the payload.
 
 use crate::error::{AppendError, StorageError};
 use crate::log::{AppendInfo, Log, Writer};
@@ -28,6 +28,12 @@ pub(crate) struct Numbered<'a> {
     marker: Option<EndTransactionMarker>,
     /// The producer's state once it is written.
     producer: Option<ProducerEntry>,
+}
+
+impl Numbered<'_> {
+    fn slices(&self) -> [IoSlice<'_>; 2] {
+        [IoSlice::new(&self.head), IoSlice::new(self.payload)]
+    }
 }
 
 /// The plan for a sequence of batches, before they are written.
@@ -119,11 +125,6 @@ impl Log {
             .segment_for(writer, config, batches, size)
             .map_err(|error| self.health.judge_write(error))?;
 
-        let mut slices = Vec::with_capacity(2 * batches.len());
-        for batch in batches {
-            slices.push(IoSlice::new(&batch.head));
-            slices.push(IoSlice::new(batch.payload));
-        }
         if !writer.active_is_dirty {
             writer.note_dirty(&active.log);
             writer.active_is_dirty = true;
@@ -131,7 +132,7 @@ impl Log {
         if config.durability == Durability::Fsync {
             self.preallocate(&active, active.size() + size, u64::from(config.segment_bytes));
         }
-        active.write(&mut slices).map_err(|error| self.health.judge_write(error))?;
+        write_batches(&active, batches).map_err(|error| self.health.judge_write(error))?;
         if active.size() == 0 {
             let segment = NewSegment { base: active.base, first_crc: first.header.crc };
             let noted = self.health.new_segments().add(self, segment);
@@ -254,6 +255,15 @@ impl Log {
         }
         Ok(active)
     }
+}
+
+fn write_batches(active: &Segment, batches: &[Numbered<'_>]) -> Result<(), StorageError> {
+    if let [batch] = batches {
+        return active.write(&mut batch.slices());
+    }
+
+    let mut slices: Vec<_> = batches.iter().flat_map(Numbered::slices).collect();
+    active.write(&mut slices)
 }
 
 /// The offset of the marker if the log has it already; an error if the condition is not met.

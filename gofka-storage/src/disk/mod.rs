@@ -170,32 +170,24 @@ impl Disk {
         &self,
         file: &File,
         path: &Path,
-        mut slices: &mut [IoSlice<'_>],
-        mut position: u64,
+        slices: &mut [IoSlice<'_>],
+        position: u64,
     ) -> Result<(), StorageError> {
         let len = slices.iter().map(|slice| slice.len()).sum();
         let _pending = self.begin(Operation::Write, path);
         let allowed = self.allow(Operation::Write, path, len).map_err(|e| fail(path, e))?;
         if allowed < len {
-            let all: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
+            let all = join(slices, len);
             file.write_all_at(&all[..allowed], position).map_err(|e| fail(path, e))?;
             return Err(fail(path, io::Error::other("the write was torn")));
         }
-        // Empty slices would look like a failed write.
-        IoSlice::advance_slices(&mut slices, 0);
-        while !slices.is_empty() {
-            let count = slices.len().min(MAX_SLICES);
-            match rustix::io::pwritev(file, &slices[..count], position) {
-                Ok(0) => return Err(fail(path, io::ErrorKind::WriteZero.into())),
-                Ok(written) => {
-                    position += written as u64;
-                    IoSlice::advance_slices(&mut slices, written);
-                }
-                Err(rustix::io::Errno::INTR) => {}
-                Err(errno) => return Err(fail(path, errno.into())),
-            }
-        }
-        Ok(())
+
+        let written = if slices.len() > 1 && len <= slices.len() * SMALL_SLICE_BYTES {
+            write_all_at(file, &mut [IoSlice::new(&join(slices, len))], position)
+        } else {
+            write_all_at(file, slices, position)
+        };
+        written.map_err(|error| fail(path, error))
     }
 
     /// Cuts or extends a file.
@@ -310,6 +302,38 @@ impl Disk {
 
 /// Linux and macOS take at most this many slices in one call (`IOV_MAX`).
 const MAX_SLICES: usize = 1024;
+/// Copying a slice of this size takes less time than the kernel spends on a separate one.
+const SMALL_SLICE_BYTES: usize = 1024;
+
+fn join(slices: &[IoSlice<'_>], len: usize) -> Vec<u8> {
+    let mut joined = Vec::with_capacity(len);
+    for slice in slices {
+        joined.extend_from_slice(slice);
+    }
+    joined
+}
+
+fn write_all_at(file: &File, mut slices: &mut [IoSlice<'_>], mut position: u64) -> io::Result<()> {
+    // Empty slices would look like a failed write.
+    IoSlice::advance_slices(&mut slices, 0);
+
+    while !slices.is_empty() {
+        let written = match &*slices {
+            [only] => rustix::io::pwrite(file, only, position),
+            all => rustix::io::pwritev(file, &all[..all.len().min(MAX_SLICES)], position),
+        };
+        match written {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(written) => {
+                position += written as u64;
+                IoSlice::advance_slices(&mut slices, written);
+            }
+            Err(Errno::INTR) => {}
+            Err(errno) => return Err(errno.into()),
+        }
+    }
+    Ok(())
+}
 
 fn fail(path: &Path, error: io::Error) -> StorageError {
     StorageError::io(path, error)

@@ -2,8 +2,9 @@
 //!
 //! A producer often reaches a new leader before the metadata does, so a follower catches up with
 //! the controller before it refuses records. And a topic with `schema.validation` may have to ask
-//! the schema registry. Under overload, a batch waits for its partition's backlog. The connection's
-//! next request waits for all of these.
+//! the schema registry. Under overload, a batch waits for its partition's backlog. A request that
+//! takes long (`pace.rs`) defers its remaining batches. The connection's next request waits for all
+//! of these.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,8 +18,11 @@ use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_request::PartitionProduceData;
 
 use super::back_pressure::{self, TimedOut};
-use super::{AcksOne, MANY, Work};
+use super::{AcksOne, Work};
 use crate::{ListenerKind, RequestContext};
+
+/// While this many batches are appended, another thread takes over this thread's other tasks.
+const MANY: usize = 32;
 
 /// A batch that is appended after the others of its request.
 pub(super) struct Deferred {
@@ -117,4 +121,88 @@ pub(super) async fn append(
         topic.partition_responses[at.1] = work.append_at(Ok(&entry), topic, data, at);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use bytes::BytesMut;
+    use gofka_core::ids::TopicPartition;
+    use gofka_node::transport::MemoryBudget;
+    use gofka_node::wire::topic_name;
+    use gofka_raft::NewTopic;
+    use gofka_replicas::partition::testing::batch;
+    use gofka_wire::{ApiKey, Part};
+    use kafka_protocol::messages::ProduceRequest;
+    use kafka_protocol::messages::produce_request::TopicProduceData;
+    use kafka_protocol::protocol::Decodable;
+
+    use super::*;
+    use crate::{ConnectionInfo, ListenerInfo, Outcome};
+
+    const VERSION: i16 = 9;
+    const PARTITIONS: i32 = 1_000;
+
+    /// Sends one record to each partition, and to one that does not exist.
+    async fn produce(context: &RequestContext) -> ProduceResponse {
+        let data = (0..=PARTITIONS).map(|index| {
+            PartitionProduceData::default().with_index(index).with_records(Some(batch(1)))
+        });
+        let topic = TopicProduceData::default().with_name(topic_name("t"));
+        let request = ProduceRequest::default()
+            .with_transactional_id(None)
+            .with_acks(-1)
+            .with_timeout_ms(60_000)
+            .with_topic_data(vec![topic.with_partition_data(data.collect())]);
+
+        let reply = match super::super::handle(context, request).await {
+            Outcome::Now(reply) => reply,
+            Outcome::Later(reply) => reply.await,
+            Outcome::Silent | Outcome::Close => panic!("there is no response"),
+        };
+        let mut body = BytesMut::new();
+        for part in reply.into_parts().0 {
+            let Part::Bytes(bytes) = part else { panic!("the response has a file") };
+            body.extend_from_slice(&bytes);
+        }
+        ProduceResponse::decode(&mut body.freeze(), VERSION).unwrap()
+    }
+
+    /// The first request creates the segments, which makes it defer most of its batches.
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_thousand_partitions_in_one_request() {
+        let dir = tempfile::tempdir().unwrap();
+        let broker = gofka_assembly::broker_for_tests(dir.path()).await;
+        let partitions = Some(PARTITIONS);
+        let topic = NewTopic { name: "t".to_owned(), partitions, ..NewTopic::default() };
+        broker.controller.create_topics(vec![topic], false).await.remove(0).unwrap();
+        broker.partitions.apply(broker.controller.image()).await;
+
+        let address = SocketAddr::from(([127, 0, 0, 1], 1));
+        let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
+        let context = RequestContext {
+            broker: broker.clone(),
+            connection: Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener))),
+            api_key: ApiKey::Produce,
+            api_version: VERSION,
+            client_id: None,
+            now: broker.clock.now(),
+            reply_memory: MemoryBudget::new(1 << 20),
+            cost: None,
+        };
+
+        for offset in 0..2 {
+            let results = produce(&context).await.responses.remove(0).partition_responses;
+            let results = results.iter().map(|one| (one.index, one.error_code, one.base_offset));
+
+            let appended = (0..PARTITIONS).map(|index| (index, 0, offset));
+            assert!(results.eq(appended.chain([(PARTITIONS, 3, -1)])));
+        }
+        let last = broker.partitions.get(&TopicPartition::new("t", PARTITIONS - 1)).unwrap();
+        assert_eq!(last.high_watermark(), Offset(2));
+
+        broker.stop_coordinating().await;
+        broker.close().await.unwrap();
+    }
 }

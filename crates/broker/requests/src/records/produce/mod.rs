@@ -22,6 +22,7 @@
 mod back_pressure;
 mod deferred;
 mod leaders;
+mod pace;
 mod refused;
 mod request;
 mod transaction;
@@ -49,6 +50,7 @@ use kafka_protocol::messages::produce_response::{
 };
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
 use kafka_protocol::protocol::StrBytes;
+use pace::Pace;
 use refused::Refusals;
 pub use refused::RefusedBatches;
 use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
@@ -70,10 +72,6 @@ const LEADER_HINT_SINCE: i16 = 10;
 
 /// The client id of Kafka's own admin tools, which may write to internal topics.
 const ADMIN_CLIENT_ID: &str = "__admin_client";
-
-/// This many partitions may take long if each batch has to be opened, so another thread takes over
-/// this thread's other tasks.
-const MANY: usize = 32;
 
 /// Appends, then responds when the appended records are safe.
 pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcome {
@@ -98,15 +96,8 @@ pub async fn handle(context: &RequestContext, request: ProduceRequest) -> Outcom
     }
 
     let may_write = |topic: &str| context.may(Operation::Write, ResourceType::Topic, topic);
-    let is_transactional = work.transaction.is_some();
     let append = || work.append_all(&map, request, may_write);
-    let mut response = if partitions >= MANY {
-        tokio::task::block_in_place(append)
-    } else if is_transactional {
-        with_shared_sync(append)
-    } else {
-        append()
-    };
+    let mut response = if partitions > 1 { with_shared_sync(append) } else { append() };
     if !work.deferred.is_empty()
         && Box::pin(deferred::append(context, &mut work, &mut response, time_limit)).await.is_err()
     {
@@ -172,6 +163,7 @@ struct Work {
     /// The connection has had a batch appended.
     has_produced: bool,
     refusals: Refusals,
+    pace: Pace,
 }
 
 impl Work {
@@ -189,6 +181,7 @@ impl Work {
             lacked_memory: false,
             has_produced: context.connection.has_produced.load(Ordering::Relaxed),
             refusals: context.connection.refused_batches.take(context.now.wall),
+            pace: Pace::new(context.broker.clock),
         }
     }
 
@@ -230,7 +223,7 @@ impl Work {
         for data in topic.partition_data {
             let at = (topic_at, answer.partition_responses.len());
             let response = match entry {
-                Ok(entry) if deferred::is_needed(entry, data.index) => {
+                Ok(entry) if self.pace.is_slow() || deferred::is_needed(entry, data.index) => {
                     self.deferred.push(deferred::Deferred { entry: entry.clone(), data, at });
                     PartitionProduceResponse::default()
                 }
@@ -257,9 +250,9 @@ impl Work {
         let mut response = match self.append_partition(entry, index, &records) {
             Ok((partition, appended)) => {
                 self.has_produced = true;
-                if self.waits_for(&partition) {
-                    let (up_to, epoch) = (appended.commit_offset(), appended.epoch);
-                    self.waiting.push(Waiting { partition, up_to, epoch, at });
+                let (up_to, epoch) = (appended.commit_offset(), appended.epoch);
+                if self.waits_for(partition) && partition.is_committed(up_to, epoch) != Ok(true) {
+                    self.waiting.push(Waiting { partition: partition.clone(), up_to, epoch, at });
                 }
                 self.success(&appended)
             }
@@ -279,12 +272,12 @@ impl Work {
     }
 
     /// What was appended, or why nothing was, and the log start offset that goes with it.
-    fn append_partition(
+    fn append_partition<'a>(
         &self,
-        entry: Result<&Arc<TopicEntry>, ErrorCode>,
+        entry: Result<&'a Arc<TopicEntry>, ErrorCode>,
         index: i32,
         records: &Bytes,
-    ) -> Result<(Arc<Partition>, Appended), (BatchRejection, Offset)> {
+    ) -> Result<(&'a Arc<Partition>, Appended), (BatchRejection, Offset)> {
         let refuse = |code: ErrorCode| (BatchRejection::new(code, ""), Offset::NONE);
         let entry = entry.map_err(refuse)?;
         let partition = entry.get(PartitionIndex(index)).map_err(refuse)?;
@@ -310,7 +303,7 @@ impl Work {
             let start = if told { partition.log_start_offset() } else { Offset::NONE };
             (refused, start)
         })?;
-        Ok((partition.clone(), appended))
+        Ok((partition, appended))
     }
 
     fn success(&self, appended: &Appended) -> PartitionProduceResponse {

@@ -12,12 +12,32 @@ pub(super) const TOPIC_ID_SINCE: i16 = 13;
 /// without partitions is left out of the response.
 #[inline]
 pub(super) fn each_once(topics: Vec<TopicProduceData>) -> Vec<TopicProduceData> {
-    if let [topic] = topics.as_slice()
-        && topic.partition_data.len() == 1
-    {
-        // The usual case.
-        return topics;
+    let is_single = matches!(topics.as_slice(), [topic] if topic.partition_data.len() == 1);
+    if is_single || is_each_once(&topics) { topics } else { merge(topics) }
+}
+
+/// Whether [`merge`] would change nothing. Sorting takes a fraction of the time of hashing.
+fn is_each_once(topics: &[TopicProduceData]) -> bool {
+    let mut indexes = Vec::new();
+    for topic in topics {
+        indexes.clear();
+        indexes.extend(topic.partition_data.iter().map(|data| data.index));
+        if indexes.is_empty() || has_repeats(&mut indexes) {
+            return false;
+        }
     }
+
+    let mut names: Vec<_> = topics.iter().map(|topic| (&topic.name, topic.topic_id)).collect();
+    !has_repeats(&mut names)
+}
+
+fn has_repeats<T: Ord>(items: &mut [T]) -> bool {
+    items.sort_unstable();
+    items.windows(2).any(|pair| pair[0] == pair[1])
+}
+
+#[cold]
+fn merge(topics: Vec<TopicProduceData>) -> Vec<TopicProduceData> {
     let mut merged: Vec<TopicProduceData> = Vec::with_capacity(topics.len());
     let mut places = HashMap::with_capacity(topics.len());
     for topic in topics {
@@ -61,4 +81,32 @@ pub(super) fn is_one_batch(records: &[u8]) -> bool {
     let length = i32::from_be_bytes(length.try_into().expect("four bytes"));
     let size = usize::try_from(length).ok().map(|length| length + LENGTH_AT + 4);
     size == Some(records.len()) && records.get(MAGIC_AT) == Some(&2)
+}
+
+#[cfg(test)]
+mod tests {
+    use kafka_protocol::protocol::StrBytes;
+
+    use super::*;
+
+    fn topic(name: &'static str, indexes: &[i32]) -> TopicProduceData {
+        let data = indexes.iter().map(|index| PartitionProduceData::default().with_index(*index));
+        TopicProduceData::default()
+            .with_name(StrBytes::from_static_str(name).into())
+            .with_partition_data(data.collect())
+    }
+
+    #[test]
+    fn only_requests_that_need_it_are_merged() {
+        for topics in [
+            vec![],
+            vec![topic("a", &[2, 0, 1]), topic("b", &[1, 2])],
+            vec![topic("a", &[2, 0, 2])],
+            vec![topic("a", &[0]), topic("b", &[1, 0, 1])],
+            vec![topic("a", &[0]), topic("b", &[0]), topic("a", &[1])],
+            vec![topic("a", &[0]), topic("b", &[])],
+        ] {
+            assert_eq!(is_each_once(&topics), merge(topics.clone()) == topics, "{topics:?}");
+        }
+    }
 }

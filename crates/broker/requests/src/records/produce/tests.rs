@@ -24,6 +24,7 @@ fn work(version: i16) -> Work {
         lacked_memory: false,
         has_produced: false,
         refusals: Refusals::default(),
+        pace: Pace::new(gofka_node::clock::Clock::start()),
     }
 }
 
@@ -189,8 +190,12 @@ async fn stage_two_tells_each_partition_apart() {
     let partitions = (0..3).map(|index| (index, Some(batch(1)))).collect();
     let request = request("t", 1, partitions);
     let response = stage_one.append_all(&fixture.partitions.snapshot(), request, |_| true);
-    let mut waiting = stage_one.waiting;
-    assert!(waiting.iter().all(Waiting::is_over));
+    assert!(stage_one.waiting.is_empty(), "all are committed");
+    let waiting_for = |index: usize| {
+        let partition = fixture.partition(index as i32);
+        Waiting { epoch: partition.leader_epoch(), partition, up_to: Offset(1), at: (0, index) }
+    };
+    let mut waiting: Vec<_> = (0..3).map(waiting_for).collect();
     // One append is never committed, one is committed, and one is on a closed partition.
     waiting[0].up_to = Offset(100);
     waiting[2].up_to = Offset(100);
@@ -281,14 +286,4 @@ async fn batches_behind_a_refused_one_get_its_error_until_it_is_sent_again() {
     let mut later = connection.take(TimestampMs(work(9).now.0 + 120_000));
     let topic = TopicProduceResponse::default().with_name(StrBytes::from("t").into());
     assert_eq!(later.take_error(&topic, 3, &idempotent(7, 2, 2)), None, "an old refusal");
-}
-
-#[tokio::test]
-async fn a_thousand_partitions_in_one_request() {
-    let fixture = Fixture::with_topic(1000).await;
-    let partitions = (0..1000).map(|index| (index, Some(batch(1)))).collect();
-    let answers = answer(&fixture, 13, request("t", 1, partitions));
-    assert!(answers.iter().all(|answer| answer.error_code == 0 && answer.base_offset == 0));
-    let last = fixture.partitions.get(&TopicPartition::new("t", 999)).unwrap();
-    assert_eq!(last.high_watermark(), Offset(1));
 }
