@@ -59,6 +59,8 @@ pub async fn lead(
         heartbeat_timer: KeptTimer::default(),
         commit_timer: KeptTimer::default(),
     };
+    let mut has_yielded = false;
+
     loop {
         match poll_fn(|cx| sender.poll_next(cx)).await? {
             Next::Take(frame) => {
@@ -71,7 +73,15 @@ pub async fn lead(
                 sender.note_received(message.received_bytes);
                 sender.subscribed.take(clock.monotonic_at(now), message);
             }
-            Next::Send => sender.send().await?,
+            // A busy thread first appends the requests that are ready, and they share the frame.
+            Next::Send if !has_yielded => {
+                tokio::task::yield_now().await;
+                has_yielded = true;
+            }
+            Next::Send => {
+                sender.send().await?;
+                has_yielded = false;
+            }
             Next::Heartbeat => sender.send_heartbeat()?,
         }
         tokio::task::consume_budget().await;

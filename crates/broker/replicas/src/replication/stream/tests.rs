@@ -165,6 +165,25 @@ async fn appends_leave_without_acknowledgements_and_carry_the_high_watermark() {
 }
 
 #[tokio::test]
+async fn the_appends_of_ready_tasks_share_a_frame() {
+    let leader = leader().await;
+    let partition = leader.partition(0);
+    let mut peer = Peer::subscribe(&leader, 2, WIDE, EMPTY).await;
+    append(&partition);
+    peer.next_append().await;
+
+    // The first append wakes the stream before the second task is ready.
+    let first = tokio::spawn(async move {
+        append(&partition);
+        tokio::spawn(async move { append(&partition) }).await.unwrap();
+    });
+    first.await.unwrap();
+
+    let Append { from, next, .. } = peer.next_append().await;
+    assert_eq!((from.0, next.0), (1, 3));
+}
+
+#[tokio::test]
 async fn a_full_window_holds_up_only_its_own_follower() {
     let leader = leader().await;
     let partition = leader.partition(0);
