@@ -30,6 +30,8 @@ pub(crate) struct VerifiedRanges {
     /// The kernel's own readahead has run in the file. It leaves marks on pages, at which a later
     /// read continues it by an unknown amount.
     has_streamed: AtomicBool,
+    /// The end of the last read that has asked for readahead.
+    read_end: AtomicU64,
     gaps: Mutex<Gaps>,
 }
 
@@ -64,8 +66,13 @@ impl VerifiedRanges {
     pub(crate) fn new(size: u64) -> Self {
         let gaps =
             Gaps { unverified: Ranges::of(0..size), expiring: Ranges::default(), compared: 0..0 };
-        let (is_active, has_streamed) = Default::default();
-        Self { end: AtomicU64::new(size), is_active, has_streamed, gaps: Mutex::new(gaps) }
+        Self {
+            end: AtomicU64::new(size),
+            is_active: AtomicBool::new(false),
+            has_streamed: AtomicBool::new(false),
+            read_end: AtomicU64::new(u64::MAX),
+            gaps: Mutex::new(gaps),
+        }
     }
 
     /// Notes that the segment ends at `size` now: it was appended to, or cut.
@@ -198,8 +205,8 @@ impl VerifiedRanges {
     /// looks at the header after its end. Verified bytes are left out unless the last of them has
     /// left the page cache.
     ///
-    /// A sequential reader of a sealed segment gets the kernel's own readahead, which takes much
-    /// less CPU time. Its reach is unknown, so the rest of the segment becomes unverified.
+    /// A sequential reader of the disk gets the kernel's own readahead, which takes much less CPU
+    /// time. Its reach is unknown, so the rest of the segment becomes unverified.
     pub(crate) fn read_ahead(&self, file: &File, bytes: &Range<u64>) {
         let len = (2 * (bytes.end - bytes.start)).min(READ_AHEAD_MAX);
         let ahead = bytes.end..(bytes.end + len).min(self.end.load(Ordering::Acquire));
@@ -211,9 +218,8 @@ impl VerifiedRanges {
             self.mark_unverified(ahead.clone());
         }
         let parts = self.unverified_in(ahead.clone());
-        // The active segment's other readers must not lose their verified bytes.
-        let is_sequential = bytes.start > 0 && self.covers(&(bytes.start - 1..bytes.start));
-        if parts == [ahead.clone()] && is_sequential && !self.is_active.load(Ordering::Relaxed) {
+        let is_sequential = self.note_read(bytes);
+        if parts == [ahead.clone()] && is_sequential && self.needs_disk(file, last.start) {
             // The previous read has loaded the first half.
             let has_streamed = self.has_streamed.swap(true, Ordering::AcqRel);
             let start = if has_streamed { ahead.start.midpoint(ahead.end) } else { ahead.start };
@@ -226,6 +232,21 @@ impl VerifiedRanges {
             self.mark_unverified(part.clone());
             disk::read_ahead(file, part);
         }
+    }
+
+    /// Notes a read of `bytes`, and returns whether it continues an earlier one.
+    fn note_read(&self, bytes: &Range<u64>) -> bool {
+        let follows_the_last = self.read_end.swap(bytes.end, Ordering::Relaxed) == bytes.start;
+
+        // Several readers may take turns. This read may have marked its whole first page.
+        let page = bytes.start - bytes.start % PAGE_MAX;
+        follows_the_last || (page > 0 && self.covers(&(page - 1..page)))
+    }
+
+    /// Whether a reader that goes on to `position` reads the disk. The kernel's readahead may be
+    /// far ahead of it, so the page cache tells that only before the first one.
+    fn needs_disk(&self, file: &File, position: u64) -> bool {
+        self.has_streamed.load(Ordering::Acquire) || !self.is_in_page_cache(file, position)
     }
 
     fn unverified_in(&self, bytes: Range<u64>) -> Vec<Range<u64>> {
@@ -382,6 +403,36 @@ mod tests {
         assert_eq!(ranges.unverified_in(all.clone()).first(), Some(&(2 * PAGE..6 * PAGE)));
         ranges.read_ahead(&file, &(2 * PAGE..5 * PAGE));
         assert_eq!(ranges.unverified_in(all).first(), Some(&(2 * PAGE..10 * PAGE)));
+    }
+
+    /// Reads the first pages in order, and returns whether the last page stays verified.
+    fn reads_keep_the_end_verified(file: &File) -> bool {
+        let ranges = VerifiedRanges::new(0);
+        ranges.ends_at(100 * PAGE);
+
+        for page in 0..3 {
+            // As while another program has the file open.
+            ranges.mark_unverified(0..20 * PAGE);
+            ranges.read_ahead(file, &(page * PAGE..(page + 1) * PAGE));
+        }
+        ranges.covers(&(99 * PAGE..100 * PAGE))
+    }
+
+    #[test]
+    fn the_kernels_readahead_in_the_active_segment_ends_the_trust_in_its_rest() {
+        let dir = tempfile::tempdir().unwrap();
+        let unreadable = File::create(dir.path().join("log")).unwrap();
+
+        assert!(!reads_keep_the_end_verified(&unreadable));
+    }
+
+    #[test]
+    #[cfg(all(target_os = "linux", not(feature = "portable")))]
+    fn a_reader_of_the_page_cache_leaves_the_bytes_of_others_verified() {
+        let file = tempfile::tempfile().unwrap();
+        io::Write::write_all(&mut &file, &vec![1; 100 * PAGE as usize]).unwrap();
+
+        assert!(reads_keep_the_end_verified(&file));
     }
 
     #[test]

@@ -133,7 +133,7 @@ pub async fn handle(context: &RequestContext, request: FetchRequest) -> Outcome 
 async fn stage_two(context: &RequestContext, mut fetch: Arc<Fetch>, reads: Option<Reads>) -> Reply {
     let mut reads = match reads {
         Some(reads) => reads,
-        None => fetch.read().await,
+        None => Box::pin(fetch.read_from_disk()).await,
     };
     while !fetch.is_the_answer(&reads) {
         tokio::select! {

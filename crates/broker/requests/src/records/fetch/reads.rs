@@ -121,7 +121,7 @@ impl Fetch {
         }
     }
 
-    async fn read_from_disk(self: &Arc<Self>) -> Reads {
+    pub(super) async fn read_from_disk(self: &Arc<Self>) -> Reads {
         let fetch = self.clone();
         let (mut reads, cold) = blocking(move || {
             let budget = fetch.budget();
