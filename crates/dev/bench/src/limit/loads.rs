@@ -23,6 +23,8 @@ pub(super) enum Load {
     Json,
     /// The same in compressed batches.
     Zstd,
+    /// Of ordinary clients, which wait for each commit.
+    Transactions,
     Fetch,
     FetchFromDisk,
 }
@@ -31,6 +33,7 @@ pub(super) enum Load {
 pub(super) enum Metric {
     Records,
     Bytes,
+    Commits,
     /// The bytes that the device gets for each byte of a batch.
     Written,
     Cpu,
@@ -82,6 +85,7 @@ impl Setup {
                 (Load::OneProducer, Metric::Bytes),
                 (Load::Json, Metric::Records),
                 (Load::Zstd, Metric::Records),
+                (Load::Transactions, Metric::Commits),
                 (Load::Fetch, Metric::Cpu),
                 (Load::FetchFromDisk, Metric::Cpu),
             ]),
@@ -104,6 +108,7 @@ impl Load {
             Self::Large => "large",
             Self::Json => "idempotent JSON",
             Self::Zstd => "idempotent JSON with zstd",
+            Self::Transactions => "transactions",
             Self::Fetch => "Fetch from the page cache",
             Self::FetchFromDisk => "Fetch from disk",
         }
@@ -113,6 +118,7 @@ impl Load {
         let (connections, partitions, records) = match self {
             Self::Small => (16, 1, 1),
             Self::Spread => (8, 100, 1),
+            Self::Transactions => (16, 6, 1),
             Self::Large => (2, 1, 3_800),
             Self::OneProducer => (1, 12, 62),
             Self::Usual | Self::Json | Self::Zstd | Self::Fetch | Self::FetchFromDisk => {
@@ -134,7 +140,7 @@ impl Row {
     pub(super) fn label(self) -> String {
         let metric = match self.metric {
             Metric::Records => ": records",
-            Metric::Bytes => "",
+            Metric::Bytes | Metric::Commits => "",
             Metric::Written => ": written for each byte",
             Metric::Cpu => ": CPU time per GB",
         };
@@ -145,6 +151,7 @@ impl Row {
         match self.metric {
             Metric::Records => "k/s",
             Metric::Bytes => "MB/s",
+            Metric::Commits => "/s",
             Metric::Written => "B",
             Metric::Cpu => "s",
         }

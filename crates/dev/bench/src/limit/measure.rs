@@ -40,6 +40,13 @@ pub(super) fn load(nodes: &Nodes, load: Load, seconds: u32) -> Result<Values, St
             process::write_dirty_pages();
             consume(&client, target, &topic, load == Load::FetchFromDisk, seconds)?
         }
+        Load::Transactions => {
+            let warm_up = || client.run("transactions", &topic, WARM_UP_SECONDS).map(Some);
+            warm::settled(&target.pids, 1, warm_up)?;
+
+            let commits = client.run("transactions", &topic, seconds)?.number("count")?;
+            vec![(Metric::Commits, commits / f64::from(seconds))]
+        }
         _ => {
             let warm_up = || client.run("repeat", &topic, WARM_UP_SECONDS).map(Some);
             warm::settled(&target.pids, 1, warm_up)?;
@@ -53,7 +60,7 @@ pub(super) fn load(nodes: &Nodes, load: Load, seconds: u32) -> Result<Values, St
 }
 
 fn on_the_plain_server(load: Load, seconds: u32) -> Result<Values, String> {
-    if matches!(load, Load::Fetch | Load::FetchFromDisk) {
+    if matches!(load, Load::Transactions | Load::Fetch | Load::FetchFromDisk) {
         return Ok(Vec::new());
     }
 

@@ -29,7 +29,7 @@ pub(crate) struct Options {
     #[arg(long, conflicts_with = "write")]
     only: Vec<String>,
     /// The columns
-    #[arg(long, value_delimiter = ',', default_value = "plain,page-cache,default,kafka")]
+    #[arg(long, value_delimiter = ',', default_value = "default,page-cache,kafka,plain")]
     systems: Vec<System>,
     /// Another build of gofka, for the systems baseline and baseline-page-cache
     #[arg(long, conflicts_with = "write")]
