@@ -429,3 +429,19 @@ fn every_line_of_json_logs_is_json() {
         assert!(value["message"].is_string() && value["level"].is_string(), "{line}");
     }
 }
+
+#[test]
+fn a_large_machine_shows_its_default_number_of_fetchers_and_accepts_more() {
+    let mut broker = Broker::prepare(Kind::Gofka, &[]);
+    broker.set_variable("TOKIO_WORKER_THREADS", Path::new("16"));
+    broker.resume();
+    let config = |words: &[&str]| {
+        passes(gofka_command().arg("config").args(words).args(["-b", &broker.bootstrap()]))
+    };
+    let list = ["list", "--broker", &broker.id().to_string(), "--all"];
+
+    assert!(config(&list).contains("num.replica.fetchers\t4\tdefault"));
+
+    config(&["set", "--brokers", "num.replica.fetchers=8"]);
+    assert!(config(&list).contains("num.replica.fetchers\t8\t"));
+}

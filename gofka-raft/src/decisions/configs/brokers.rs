@@ -116,6 +116,11 @@ fn dynamic(name: &str) -> Option<Dynamic> {
 
 fn check_threads(change: &Change<'_>, name: &str, value: &str) -> Result<(), ApiError> {
     let layers = layers_now(change);
+    // Its default depends on each broker's cores, which the controller does not know.
+    if name == "num.replica.fetchers" && !layers.is_set(name) {
+        return Ok(());
+    }
+
     let number = |text: &str| text.trim().parse::<i64>().ok();
     let current = layers.broker_value(name).as_deref().and_then(number);
     let (Some(wanted), Some(current)) = (number(value), current) else { return Ok(()) };

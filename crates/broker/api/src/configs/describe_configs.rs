@@ -23,6 +23,7 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 use gofka_node::wire::{error_parts, resource_kind};
 use gofka_raft::{ConfigResource, Endpoint, MetadataImage, ResourceKind};
+use gofka_replicas::replication::default_fetchers;
 use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
 use gofka_requests::{Api, Outcome, RequestContext, addresses, permission};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -183,6 +184,11 @@ fn started_with(context: &RequestContext, image: &MetadataImage) -> StaticConfig
     }
     let dirs = broker.config.log_dirs.iter().map(|dir| dir.display().to_string());
     tell("log.dirs", dirs.collect::<Vec<_>>().join(","));
+
+    let fetchers = default_fetchers();
+    if fetchers > 1 {
+        fixed.entry("num.replica.fetchers".to_owned()).or_insert(fetchers.to_string());
+    }
     StaticConfig(fixed)
 }
 

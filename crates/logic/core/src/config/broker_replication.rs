@@ -24,7 +24,8 @@ pub(super) const REPLICATION: &[ConfigKey] = &[
         Kind::Int(1, i32::MAX),
         Some("1"),
         "The number of fetchers that replicate from each other broker. Each has its own stream, \
-         and as many again copy the replicas that are not in sync.",
+         and as many again copy the replicas that are not in sync. Unless it is set, a broker has \
+         one for every four cores, and at most four.",
     )
     .dynamic(Dynamic::ClusterWide),
     ConfigKey::new(
