@@ -9,7 +9,7 @@ use std::sync::Arc;
 use gofka_core::config::{Durability, broker_setting};
 use gofka_core::ids::{NodeId, TopicId};
 use gofka_node::tasks::Tasks;
-use gofka_raft::{ConfigResource, MetadataImage};
+use gofka_raft::{ConfigResource, DEFAULT_FETCHERS_MAX, MetadataImage};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -23,7 +23,6 @@ use crate::partition::TopicEntry;
 
 /// A fetcher appends on one thread at a time, so a single one would limit a large machine.
 const THREADS_PER_FETCHER: usize = 4;
-const DEFAULT_FETCHERS_MAX: usize = 4;
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting,
 /// and neither do those that are not in sync.
