@@ -119,7 +119,10 @@ fn a_replica_that_was_behind_skips_what_two_killed_ones_have_lost() {
     let mut nodes = three(&[LONG_WAIT]);
     let shared = lose_last_writes(&mut nodes, Broker::kill);
 
-    nodes.start(&[0, 1, 2]);
+    // The election begins once nodes 0 and 1 are back, so node 2 has to be there before.
+    nodes.start(&[0, 2]);
+    nodes.until_brokers_are_known();
+    nodes.start(&[1]);
     assert_skips_offsets(&mut nodes, 2, shared);
 }
 
