@@ -13,7 +13,7 @@ use gofka_core::config::SchemaRule;
 use gofka_core::ids::{Offset, PartitionIndex};
 use gofka_core::record::BatchRejection;
 use gofka_core::time::MonotonicMs;
-use gofka_replicas::partition::{Partition, TopicEntry};
+use gofka_replicas::partition::{Partition, TopicEntry, with_shared_sync};
 use kafka_protocol::messages::ProduceResponse;
 use kafka_protocol::messages::produce_request::PartitionProduceData;
 
@@ -104,9 +104,9 @@ pub(super) async fn append(
         }
     };
     if is_many {
-        tokio::task::block_in_place(append);
+        tokio::task::block_in_place(|| with_shared_sync(append));
     } else {
-        append();
+        with_shared_sync(append);
     }
 
     for (backlog, Deferred { entry, data, at }) in held {

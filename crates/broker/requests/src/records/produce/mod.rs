@@ -55,7 +55,7 @@ use refused::Refusals;
 pub use refused::RefusedBatches;
 use request::{TOPIC_ID_SINCE, each_once, is_one_batch};
 use transaction::InTransaction;
-use waiting::{Waiting, wait};
+use waiting::{Waiting, is_safe, wait};
 
 use crate::{Api, Outcome, Reply, RequestContext, States, failover};
 
@@ -251,7 +251,7 @@ impl Work {
             Ok((partition, appended)) => {
                 self.has_produced = true;
                 let (up_to, epoch) = (appended.commit_offset(), appended.epoch);
-                if self.waits_for(partition) && partition.is_committed(up_to, epoch) != Ok(true) {
+                if self.waits_for(partition) && !is_safe(partition, up_to, epoch) {
                     self.waiting.push(Waiting { partition: partition.clone(), up_to, epoch, at });
                 }
                 self.success(&appended)

@@ -20,8 +20,13 @@ pub(super) struct Waiting {
 
 impl Waiting {
     pub(super) fn is_over(&self) -> bool {
-        self.partition.is_committed(self.up_to, self.epoch) == Ok(true)
+        is_safe(&self.partition, self.up_to, self.epoch)
     }
+}
+
+/// Whether the records that were appended in `epoch` are committed up to this offset.
+pub(super) fn is_safe(partition: &Partition, up_to: Offset, epoch: LeaderEpoch) -> bool {
+    partition.is_committed(up_to, epoch) == Ok(true)
 }
 
 /// Waits for each append, all within `time_limit`. Also returns what the last awaited
