@@ -243,7 +243,7 @@ impl VerifiedRanges {
         follows_the_last || (page > 0 && self.covers(&(page - 1..page)))
     }
 
-    /// Whether a reader that continues to `position` reads the disk. The kernel's readahead may be
+    /// Whether a reader that reaches `position` reads the disk. The kernel's readahead may be
     /// far ahead of it, so the page cache tells that only before the first one.
     fn needs_disk(&self, file: &File, position: u64) -> bool {
         self.has_streamed.load(Ordering::Acquire) || !self.is_in_page_cache(file, position)

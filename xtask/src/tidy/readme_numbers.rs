@@ -12,15 +12,19 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<String> {
     compare(text(README), &SOURCES.map(text))
 }
 
-/// Each row of the README must be the start of a row of a source, without the ranges.
+/// Each row of the README must have the medians of a source's row, in all of the README's columns.
 fn compare(readme: &str, sources: &[&str]) -> Vec<String> {
     let shown = medians(readme);
     let measured: Vec<_> = sources.iter().flat_map(|source| medians(source)).collect();
     if shown.is_empty() {
         return vec![format!("{README}: the table that begins with `{HEAD}` is missing")];
     }
-    let outdated = shown.iter().filter(|row| !measured.iter().any(|whole| whole.starts_with(row)));
-    outdated
+
+    let columns = shown[0].len();
+    let is_measured = |row: &[&str]| measured.iter().any(|whole| whole.get(..columns) == Some(row));
+    shown
+        .iter()
+        .filter(|row| !is_measured(row))
         .map(|row| format!("{README}: `{}` is in neither of {SOURCES:?}", row.join(" | ")))
         .collect()
 }
@@ -47,6 +51,7 @@ mod tests {
         for (readme, complaints) in [
             ("| | Gofka | b |\n| w | 7 s | 8 s |\n| y | 5 s | 6 s |", 0),
             ("| | Gofka | b |\n| w | 7 s | 9 s |", 1),
+            ("| | Gofka | b |\n| w | 7 s |", 1),
             ("| | Gofka | b |\n| y | 5 s | 6 s |\n\n| other | table |", 0),
             ("| | Gofka | b |\n| x | 2 s | 3 s |", 1),
             ("| | Gofka | b |\n| z | 1 s | 3 s |", 1),
