@@ -144,6 +144,23 @@ pub struct RequestContext {
 }
 
 impl RequestContext {
+    /// A request of an anonymous local client, for the tests of any crate.
+    pub fn for_tests(broker: &Arc<Broker>, api_key: ApiKey, api_version: i16) -> Self {
+        let address = SocketAddr::from(([127, 0, 0, 1], 1));
+        let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
+
+        Self {
+            broker: broker.clone(),
+            connection: Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener))),
+            api_key,
+            api_version,
+            client_id: None,
+            now: broker.clock.now(),
+            reply_memory: MemoryBudget::new(1 << 20),
+            cost: None,
+        }
+    }
+
     /// The client's address.
     pub fn peer(&self) -> SocketAddr {
         self.connection.peer

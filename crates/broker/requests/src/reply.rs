@@ -42,6 +42,15 @@ impl Outcome {
     pub fn later(future: impl Future<Output = Reply> + Send + 'static) -> Self {
         Self::Later(Box::pin(future))
     }
+
+    /// Waits for the response. An outcome without one gives a reply that closes the connection.
+    pub async fn into_reply(self) -> Reply {
+        match self {
+            Self::Now(reply) => reply,
+            Self::Later(reply) => reply.await,
+            Self::Silent | Self::Close => Reply::close(),
+        }
+    }
 }
 
 /// One encoded response, without size and header.

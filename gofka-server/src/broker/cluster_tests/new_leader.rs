@@ -1,17 +1,12 @@
 //! A producer follows a change of the leader without an error that makes it back off.
 
-use std::net::SocketAddr;
-
-use bytes::BytesMut;
-use gofka_node::transport::MemoryBudget;
 use gofka_node::wire::topic_name;
 use gofka_requests::records::produce;
-use gofka_requests::{ConnectionInfo, ListenerInfo, ListenerKind, Outcome, RequestContext};
-use gofka_wire::{ApiKey, Part};
+use gofka_requests::{Outcome, RequestContext, decode};
+use gofka_wire::ApiKey;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::PartitionProduceResponse;
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
-use kafka_protocol::protocol::Decodable;
 
 use super::*;
 
@@ -19,18 +14,7 @@ const VERSION: i16 = 10;
 
 /// Has `broker` append one record to `t`.
 async fn send(broker: &Arc<Broker>, acks: i16) -> Outcome {
-    let address = SocketAddr::from(([127, 0, 0, 1], 1));
-    let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
-    let context = RequestContext {
-        broker: broker.clone(),
-        connection: Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener))),
-        api_key: ApiKey::Produce,
-        api_version: VERSION,
-        client_id: None,
-        now: broker.clock.now(),
-        reply_memory: MemoryBudget::new(1 << 20),
-        cost: None,
-    };
+    let context = RequestContext::for_tests(broker, ApiKey::Produce, VERSION);
     let data = vec![PartitionProduceData::default().with_records(Some(batch("record")))];
     let topic = TopicProduceData::default().with_name(topic_name("t")).with_partition_data(data);
     let request = ProduceRequest::default().with_acks(acks).with_timeout_ms(60_000);
@@ -38,17 +22,8 @@ async fn send(broker: &Arc<Broker>, acks: i16) -> Outcome {
 }
 
 async fn response(outcome: Outcome) -> PartitionProduceResponse {
-    let reply = match outcome {
-        Outcome::Now(reply) => reply,
-        Outcome::Later(reply) => reply.await,
-        Outcome::Silent | Outcome::Close => panic!("there is no response"),
-    };
-    let mut body = BytesMut::new();
-    for part in reply.into_parts().0 {
-        let Part::Bytes(bytes) = part else { panic!("the response has a file") };
-        body.extend_from_slice(&bytes);
-    }
-    let mut response = ProduceResponse::decode(&mut body.freeze(), VERSION).unwrap();
+    let body = outcome.into_reply().await.into_body().unwrap();
+    let mut response: ProduceResponse = decode(VERSION, body).unwrap();
     response.responses.remove(0).partition_responses.remove(0)
 }
 

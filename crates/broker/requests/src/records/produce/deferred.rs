@@ -125,23 +125,17 @@ pub(super) async fn append(
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
-
-    use bytes::BytesMut;
     use gofka_core::ids::TopicPartition;
-    use gofka_node::transport::MemoryBudget;
     use gofka_node::wire::topic_name;
     use gofka_raft::NewTopic;
     use gofka_replicas::partition::testing::batch;
-    use gofka_wire::{ApiKey, Part};
+    use gofka_wire::ApiKey;
     use kafka_protocol::messages::ProduceRequest;
     use kafka_protocol::messages::produce_request::TopicProduceData;
-    use kafka_protocol::protocol::Decodable;
 
     use super::*;
-    use crate::{ConnectionInfo, ListenerInfo, Outcome};
+    use crate::decode;
 
-    const VERSION: i16 = 9;
     const PARTITIONS: i32 = 1_000;
 
     /// Sends one record to each partition, and to one that does not exist.
@@ -149,48 +143,28 @@ mod tests {
         let data = (0..=PARTITIONS).map(|index| {
             PartitionProduceData::default().with_index(index).with_records(Some(batch(1)))
         });
-        let topic = TopicProduceData::default().with_name(topic_name("t"));
+        let topic = TopicProduceData::default()
+            .with_name(topic_name("t"))
+            .with_topic_id(context.broker.controller.image().topic("t").unwrap().id.0);
         let request = ProduceRequest::default()
             .with_transactional_id(None)
             .with_acks(-1)
             .with_timeout_ms(60_000)
             .with_topic_data(vec![topic.with_partition_data(data.collect())]);
 
-        let reply = match super::super::handle(context, request).await {
-            Outcome::Now(reply) => reply,
-            Outcome::Later(reply) => reply.await,
-            Outcome::Silent | Outcome::Close => panic!("there is no response"),
-        };
-        let mut body = BytesMut::new();
-        for part in reply.into_parts().0 {
-            let Part::Bytes(bytes) = part else { panic!("the response has a file") };
-            body.extend_from_slice(&bytes);
-        }
-        ProduceResponse::decode(&mut body.freeze(), VERSION).unwrap()
+        let reply = super::super::handle(context, request).await.into_reply().await;
+        decode(context.api_version, reply.into_body().unwrap()).unwrap()
     }
 
     /// The first request creates the segments, which makes it defer most of its batches.
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_thousand_partitions_in_one_request() {
+    async fn a_thousand_partitions_in_one_request(version: i16) {
         let dir = tempfile::tempdir().unwrap();
         let broker = gofka_assembly::broker_for_tests(dir.path()).await;
         let partitions = Some(PARTITIONS);
         let topic = NewTopic { name: "t".to_owned(), partitions, ..NewTopic::default() };
         broker.controller.create_topics(vec![topic], false).await.remove(0).unwrap();
         broker.partitions.apply(broker.controller.image()).await;
-
-        let address = SocketAddr::from(([127, 0, 0, 1], 1));
-        let listener = ListenerInfo { name: "PLAINTEXT".to_owned(), kind: ListenerKind::Client };
-        let context = RequestContext {
-            broker: broker.clone(),
-            connection: Arc::new(ConnectionInfo::new(1, address, address, Arc::new(listener))),
-            api_key: ApiKey::Produce,
-            api_version: VERSION,
-            client_id: None,
-            now: broker.clock.now(),
-            reply_memory: MemoryBudget::new(1 << 20),
-            cost: None,
-        };
+        let context = RequestContext::for_tests(&broker, ApiKey::Produce, version);
 
         for offset in 0..2 {
             let results = produce(&context).await.responses.remove(0).partition_responses;
@@ -204,5 +178,15 @@ mod tests {
 
         broker.stop_coordinating().await;
         broker.close().await.unwrap();
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_thousand_partitions_of_a_topic_name() {
+        a_thousand_partitions_in_one_request(9).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_thousand_partitions_of_a_topic_id() {
+        a_thousand_partitions_in_one_request(13).await;
     }
 }
