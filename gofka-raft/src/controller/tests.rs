@@ -150,7 +150,7 @@ async fn a_snapshot_takes_the_place_of_the_log() {
     let dir = tempfile::tempdir().unwrap();
     let mut options = options(dir.path());
     let every = ("metadata.log.max.record.bytes.between.snapshots".to_owned(), "2000".to_owned());
-    options.fixed = Arc::new(StaticConfig([every].into()));
+    options.fixed = Arc::new(StaticConfig::new([every].into()));
     let before = {
         let controller = Controller::start(options.clone()).await.unwrap();
         controller.register_broker(registration()).await.unwrap();

@@ -108,9 +108,6 @@ pub(crate) use users::alter_users;
 pub const AGREED_SETTINGS: [&str; 4] =
     ["min.insync.replicas", "durability", "recovery.replica.wait.ms", "recovery.max.wait.ms"];
 
-/// The most fetchers for each leader that a broker has unless `num.replica.fetchers` is set.
-pub const DEFAULT_FETCHERS_MAX: usize = 4;
-
 /// Features as they are finalized once all brokers know them: Kafka 4.3's metadata records are what
 /// is written, and each end of a transaction raises its producer's epoch (KIP-890).
 pub(crate) const FEATURES: &[(&str, i16)] = &[

@@ -95,7 +95,8 @@ mod tests {
         let topics = BTreeMap::from([(topic.name.clone(), topic.into())]).into();
         let image = MetadataImage { topics, ..MetadataImage::default() };
         for (min_insync, expected) in [("1", &[1][..]), ("2", &[1]), ("3", &[])] {
-            let fixed = StaticConfig([("min.insync.replicas".into(), min_insync.into())].into());
+            let fixed =
+                StaticConfig::new([("min.insync.replicas".into(), min_insync.into())].into());
             let found = partitions_that_can_spare(&image, NodeId(2), (NodeId(0), &fixed));
             let found: Vec<i32> = found.iter().map(|(_, index)| index.0).collect();
             assert_eq!(found, expected, "{min_insync}");

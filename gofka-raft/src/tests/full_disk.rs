@@ -28,7 +28,7 @@ fn waits(node: &Node) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_waits_for_free_space() {
     let every = ("metadata.log.max.record.bytes.between.snapshots".to_owned(), "2000".to_owned());
-    let net = Net { settings: Arc::new(StaticConfig([every].into())), ..Net::default() };
+    let net = Net { settings: Arc::new(StaticConfig::new([every].into())), ..Net::default() };
     let mut nodes = net.of_three(MemberRole::Combined).await;
     let leads = leader(&nodes).unwrap();
     let late = nodes.remove((leads + 1) % 3);

@@ -123,7 +123,7 @@ async fn a_leader_that_was_gone_for_a_moment_keeps_deciding() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn new_nodes_begin_with_a_snapshot_and_take_their_own_from_then_on() {
     let every = ("metadata.log.max.record.bytes.between.snapshots".to_owned(), "2000".to_owned());
-    let settings = Arc::new(StaticConfig([every].into()));
+    let settings = Arc::new(StaticConfig::new([every].into()));
     let net = Net { settings, ..Net::default() };
     let dir = Arc::new(tempfile::tempdir().unwrap());
     let mut nodes = vec![net.open(net.options("a", MemberRole::Combined, &dir), dir).await];

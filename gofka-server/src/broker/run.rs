@@ -36,6 +36,8 @@ pub fn run(mut config: ServerConfig, logging: &Logging) -> Result<(), RunError> 
     let runtime = start(Builder::new_multi_thread().thread_name("gofka"))?;
     let quorum = start(Builder::new_multi_thread().thread_name("quorum").worker_threads(1))?;
     let quorum_runtime = QuorumRuntime::new(quorum.handle(), runtime.handle());
+    config.fixed = config.fixed.with_threads(runtime.metrics().num_workers()).into();
+
     let ended = runtime.block_on(async {
         let mut signal = StopSignal::listen().map_err(RunError::new)?;
         super::published_port::advertise_to_host(&mut config).await;

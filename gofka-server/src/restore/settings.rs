@@ -84,7 +84,7 @@ impl Settings {
         let original = snapshot.backup.cut.as_ref().map(|cut| cut.settings.clone());
         let (given, none) = (&config.fixed.0, &Map::new());
         let dynamic = snapshot.image.configs_of(&ConfigResource::all_brokers());
-        let old = &StaticConfig(original.clone().unwrap_or_default());
+        let old = &StaticConfig::new(original.clone().unwrap_or_default());
         let mut cluster = Map::new();
         for key in DELETING.into_iter().filter_map(topic_key) {
             let is_in = |map: &Map| key.synonyms.iter().any(|(name, _)| map.contains_key(*name));

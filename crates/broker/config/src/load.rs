@@ -203,7 +203,7 @@ impl ServerConfig {
             may_have_published_port: false,
             overrides: Vec::new(),
             warnings: Vec::new(),
-            fixed: Arc::new(StaticConfig(settings)),
+            fixed: Arc::new(StaticConfig::new(settings)),
         })
     }
 

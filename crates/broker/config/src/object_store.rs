@@ -17,7 +17,7 @@ pub(super) fn settings(
     if role == Role::Controller {
         return None;
     }
-    let (none, fixed) = (&BTreeMap::new(), &StaticConfig(settings.clone()));
+    let (none, fixed) = (&BTreeMap::new(), &StaticConfig::new(settings.clone()));
     let layers = ConfigLayers { own: none, broker: none, cluster: none, fixed, replicas: 1 };
     let store =
         StoreSettings::read(settings.clone()).map_err(|problem| problems.push(problem)).ok()?;

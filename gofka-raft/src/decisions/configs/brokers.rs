@@ -6,7 +6,7 @@ use gofka_core::config::{
 use gofka_core::error::ApiError;
 
 use super::change::{Change, invalid_config, invalid_request};
-use crate::decisions::{AGREED_SETTINGS, DEFAULT_FETCHERS_MAX};
+use crate::decisions::AGREED_SETTINGS;
 
 /// The settings of keys and certificates, which belong to one listener each.
 const PER_LISTENER: &[&str] = &["ssl.key.password", "ssl.keystore.", "ssl.truststore."];
@@ -120,11 +120,8 @@ fn check_threads(change: &Change<'_>, name: &str, value: &str) -> Result<(), Api
     let current = layers.broker_value(name).as_deref().and_then(number);
     let (Some(wanted), Some(current)) = (number(value), current) else { return Ok(()) };
 
-    // This default depends on each broker's cores, which the controller does not know.
-    let has_unknown_default = name == "num.replica.fetchers" && !layers.is_set(name);
     let why = match wanted {
         ..1 => "value should be at least 1".to_owned(),
-        _ if has_unknown_default && wanted <= 2 * DEFAULT_FETCHERS_MAX as i64 => return Ok(()),
         _ if wanted < current / 2 => {
             format!("value should be at least half the current value {current}")
         }

@@ -23,7 +23,6 @@ use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::topic_name;
 use gofka_node::wire::{error_parts, resource_kind};
 use gofka_raft::{ConfigResource, Endpoint, MetadataImage, ResourceKind};
-use gofka_replicas::replication::default_fetchers;
 use gofka_requests::budget::{ResponseLimit, TOO_MUCH};
 use gofka_requests::{Api, Outcome, RequestContext, addresses, permission};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -171,8 +170,8 @@ fn of_this_broker(
 /// The startup settings, plus the values that the broker detected itself.
 fn started_with(context: &RequestContext, image: &MetadataImage) -> StaticConfig {
     let broker = &context.broker;
-    let mut fixed = broker.config.fixed.0.clone();
-    let mut tell = |name: &str, value: String| fixed.insert(name.to_owned(), value);
+    let mut fixed = StaticConfig::clone(&broker.config.fixed);
+    let mut tell = |name: &str, value: String| fixed.0.insert(name.to_owned(), value);
     tell("node.id", broker.node.to_string());
     tell("broker.id", broker.node.to_string());
     if let Some(registered) = image.brokers.get(&broker.node) {
@@ -184,12 +183,7 @@ fn started_with(context: &RequestContext, image: &MetadataImage) -> StaticConfig
     }
     let dirs = broker.config.log_dirs.iter().map(|dir| dir.display().to_string());
     tell("log.dirs", dirs.collect::<Vec<_>>().join(","));
-
-    let fetchers = default_fetchers();
-    if fetchers > 1 {
-        fixed.entry("num.replica.fetchers".to_owned()).or_insert(fetchers.to_string());
-    }
-    StaticConfig(fixed)
+    fixed
 }
 
 /// Reports a value that the broker detected itself as a default, because nobody set it.

@@ -60,7 +60,7 @@ pub(super) mod testing {
     ) -> T {
         let none = BTreeMap::new();
         let own = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
-        let fixed = StaticConfig(set.iter().map(own).collect());
+        let fixed = StaticConfig::new(set.iter().map(own).collect());
         let (own, broker, cluster, fixed) = (&none, &none, &none, &fixed);
         resolve(&ConfigLayers { own, broker, cluster, fixed, replicas: 1 })
     }

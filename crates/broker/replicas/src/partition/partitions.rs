@@ -335,14 +335,6 @@ impl Partitions {
         layers.number(setting)
     }
 
-    /// The same, but `None` for a default.
-    pub(crate) fn number_if_set<T: FromStr>(&self, setting: Setting<impl Numeric>) -> Option<T> {
-        let image = self.inner.applied_images.borrow().clone();
-        let layers = image.broker_layers(self.inner.options.node, &self.inner.options.fixed);
-
-        if layers.is_set(setting.name()) { layers.number(setting) } else { None }
-    }
-
     /// A number of milliseconds as it is set at this moment; a negative one is none.
     pub(super) fn millis_now(&self, setting: Setting<i64>) -> Duration {
         Duration::from_millis(self.number_now(setting).unwrap_or(0))

@@ -205,7 +205,7 @@ async fn open(
     let options = PartitionsOptions {
         node,
         dirs: Arc::new(dirs),
-        fixed: Arc::new(StaticConfig(fixed)),
+        fixed: Arc::new(StaticConfig::new(fixed)),
         settings: PartitionSettings {
             cleaner_default_bytes_max: 16 << 20,
             ..PartitionSettings::default()

@@ -9,8 +9,7 @@ use std::sync::Arc;
 use gofka_core::config::{Durability, broker_setting};
 use gofka_core::ids::{NodeId, TopicId};
 use gofka_node::tasks::Tasks;
-use gofka_raft::{ConfigResource, DEFAULT_FETCHERS_MAX, MetadataImage};
-use tokio::runtime::Handle;
+use gofka_raft::{ConfigResource, MetadataImage};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -20,9 +19,6 @@ use super::options::ANSWER_LIMIT;
 use super::stream::{self, Handover};
 use super::{ReplicationOptions, wire};
 use crate::partition::TopicEntry;
-
-/// A fetcher appends on one thread at a time, so a single one would limit a large machine.
-const THREADS_PER_FETCHER: usize = 4;
 
 /// One fetcher. Partitions whose records are synced before more is fetched keep no others waiting,
 /// and neither do those that are not in sync.
@@ -132,8 +128,8 @@ impl Assignments {
         for topic in new.topic_changes(&old).changed {
             self.topics.remove(&topic.id);
         }
-        let set = options.partitions.number_if_set(broker_setting::NUM_REPLICA_FETCHERS);
-        let fetchers = set.unwrap_or_else(default_fetchers).max(1);
+        let fetchers = options.partitions.number_now(broker_setting::NUM_REPLICA_FETCHERS);
+        let fetchers = fetchers.unwrap_or(1_u64).max(1);
         let map = options.partitions.snapshot();
         self.topics.retain(|id, _| map.topic_by_id(*id).is_ok());
         for entry in map.topics() {
@@ -154,15 +150,6 @@ impl Assignments {
         }
         lanes
     }
-}
-
-/// The fetchers for each leader, unless `num.replica.fetchers` is set.
-pub fn default_fetchers() -> u64 {
-    fetchers_for(Handle::current().metrics().num_workers())
-}
-
-fn fetchers_for(threads: usize) -> u64 {
-    (threads / THREADS_PER_FETCHER).clamp(1, DEFAULT_FETCHERS_MAX) as u64
 }
 
 fn assign(
@@ -194,14 +181,4 @@ fn assign(
         lanes.entry(lane).or_default().push(follower);
     }
     lanes.into_iter().map(|(lane, followers)| (lane, followers.into())).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_large_machine_gets_more_fetchers() {
-        assert_eq!([1, 2, 7, 8, 16, 128].map(fetchers_for), [1, 1, 1, 2, 4, 4]);
-    }
 }

@@ -32,7 +32,6 @@ mod wire;
 use std::sync::Arc;
 
 pub use arrivals::Arrivals;
-pub use assign::default_fetchers;
 use gofka_node::quorum_runtime::QuorumRuntime;
 use gofka_node::tasks::Tasks;
 use gofka_storage::RepairError;

@@ -187,7 +187,7 @@ mod tests {
             ("url=s3://other endpoint=proxy region=r", cluster),
         ] {
             let former = settings("url=s3://b endpoint=old");
-            let used = settings_at(&StaticConfig(settings(own)), &settings(cluster), &former);
+            let used = settings_at(&StaticConfig::new(settings(own)), &settings(cluster), &former);
             assert_eq!(used, settings(expected), "{own}");
         }
     }

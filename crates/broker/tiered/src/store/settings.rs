@@ -112,7 +112,7 @@ impl StoreSettings {
                 )
             })?;
         }
-        let (none, fixed) = (&BTreeMap::new(), &StaticConfig(settings));
+        let (none, fixed) = (&BTreeMap::new(), &StaticConfig::new(settings));
         Self::of(&ConfigLayers { own: none, broker: none, cluster: none, fixed, replicas: 1 })
     }
 

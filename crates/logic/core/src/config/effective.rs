@@ -11,7 +11,25 @@ use super::lookup::any_broker_key;
 
 /// Broker settings as the process was started with them: Kafka's names, values as text.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub struct StaticConfig(pub BTreeMap<String, String>);
+pub struct StaticConfig(pub BTreeMap<String, String>, Threads);
+
+/// The threads that serve requests, on which some defaults depend. Zero if they are not known.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Threads(usize);
+
+impl StaticConfig {
+    /// These settings, with the defaults of a small machine.
+    #[must_use]
+    pub fn new(settings: BTreeMap<String, String>) -> Self {
+        Self(settings, Threads::default())
+    }
+
+    /// The same settings, with the defaults for this number of threads that serve requests.
+    #[must_use]
+    pub fn with_threads(&self, threads: usize) -> Self {
+        Self(self.0.clone(), Threads(threads))
+    }
+}
 
 impl fmt::Debug for StaticConfig {
     /// The names alone: some of the values are passwords.
@@ -71,6 +89,9 @@ pub struct SourcedValue {
 
 const REPLICATED_MIN_INSYNC: &str = "2";
 const REPLICATED_FROM: usize = 3;
+/// A fetcher appends on one thread at a time, so a single one would limit a large machine.
+const THREADS_PER_FETCHER: usize = 4;
+const DEFAULT_FETCHERS_MAX: usize = 4;
 
 impl ConfigLayers<'_> {
     /// The values of a broker setting, highest precedence first and the default last. Those of
@@ -191,6 +212,10 @@ impl ConfigLayers<'_> {
                 Some(url.is_some_and(|url| !url.trim().is_empty()).to_string())
             }
             "default.replication.factor" => Some(self.replicas.to_string()),
+            "num.replica.fetchers" => {
+                let Threads(threads) = self.fixed.1;
+                Some((threads / THREADS_PER_FETCHER).clamp(1, DEFAULT_FETCHERS_MAX).to_string())
+            }
             _ => key.default.map(str::to_owned),
         }
     }
@@ -247,7 +272,7 @@ mod tests {
             own: map(&[("retention.ms", "1")]),
             broker: map(&[("log.retention.ms", "2")]),
             cluster: map(&[("log.retention.ms", "3")]),
-            fixed: StaticConfig(map(&[
+            fixed: StaticConfig::new(map(&[
                 ("log.retention.minutes", "4"),
                 ("log.retention.hours", "5"),
             ])),
@@ -275,7 +300,7 @@ mod tests {
             own: map(&[]),
             broker: map(&[]),
             cluster: map(&[("log.retention.ms", "3")]),
-            fixed: StaticConfig(map(&[("log.retention.hours", "5")])),
+            fixed: StaticConfig::new(map(&[("log.retention.hours", "5")])),
         };
         let shown = |settings: Vec<SourcedValue>| {
             let each = settings.into_iter().map(|s| (s.name, s.value.unwrap(), s.source));
@@ -302,7 +327,7 @@ mod tests {
                 own: map(&[]),
                 broker: map(&[]),
                 cluster: map(&[]),
-                fixed: StaticConfig(map(&[(name, value)])),
+                fixed: StaticConfig::new(map(&[(name, value)])),
             };
             case.layers().own_value(topic_key(key).unwrap()).unwrap()
         };
@@ -314,6 +339,17 @@ mod tests {
         assert_eq!(retention("log.retention.hours", "9223372036854775807"), i64::MAX.to_string());
         assert_eq!(given("flush.ms", "log.flush.interval.ms", "-1"), i64::MAX.to_string());
         assert_eq!(given("segment.ms", "log.roll.ms", "-1"), "-1", "which is refused");
+    }
+
+    #[test]
+    fn only_a_large_machine_gets_more_fetchers() {
+        let fetchers = |threads| {
+            let fixed = StaticConfig::default().with_threads(threads);
+            let case = Case { own: map(&[]), broker: map(&[]), cluster: map(&[]), fixed };
+            case.layers().broker_value("num.replica.fetchers").unwrap()
+        };
+
+        assert_eq!([0, 2, 7, 8, 16, 128].map(fetchers), ["1", "1", "1", "2", "4", "4"]);
     }
 
     #[test]

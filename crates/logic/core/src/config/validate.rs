@@ -170,7 +170,7 @@ mod tests {
 
     fn misfits(set: &[(&str, &str)], at_run_time: bool) -> Vec<String> {
         let set = set.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        let (nothing, fixed) = (BTreeMap::new(), StaticConfig(set.collect()));
+        let (nothing, fixed) = (BTreeMap::new(), StaticConfig::new(set.collect()));
         let layers = ConfigLayers {
             own: &nothing,
             broker: &nothing,

@@ -131,7 +131,7 @@ mod tests {
             ("errors.deadletterqueue.copy.record.enable", "TRUE"),
         ];
         let own = own.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-        let (none, fixed) = (&BTreeMap::new(), &StaticConfig(BTreeMap::new()));
+        let (none, fixed) = (&BTreeMap::new(), &StaticConfig::new(BTreeMap::new()));
         let layers = ConfigLayers { own: &own, broker: none, cluster: none, fixed, replicas: 1 };
         let expected = ShareSettings {
             lock_duration: Duration::from_secs(30),

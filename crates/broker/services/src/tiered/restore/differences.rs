@@ -27,7 +27,7 @@ impl Comparison<'_> {
         let node = self.shared.options.partitions.node();
         let fixed = &*self.shared.options.config.fixed;
         let started_with =
-            self.snapshot.backup.cut.as_ref().map(|cut| StaticConfig(cut.settings.clone()));
+            self.snapshot.backup.cut.as_ref().map(|cut| StaticConfig::new(cut.settings.clone()));
         let before = self.snapshot.image.topic_config(
             &self.request.topic,
             node,

@@ -77,7 +77,7 @@ impl Group {
     }
 
     fn set(&mut self, name: &str, value: &str) {
-        let settings = StaticConfig([(name.to_owned(), value.to_owned())].into());
+        let settings = StaticConfig::new([(name.to_owned(), value.to_owned())].into());
         self.change(|cluster| cluster.settings = settings);
     }
 
