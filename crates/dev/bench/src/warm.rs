@@ -5,8 +5,8 @@ use super::process::{self, cpu_seconds, sum};
 
 /// A run counts if JIT compilers took at most this share of the brokers' CPU time in it.
 const COMPILER_SHARE_MAX: f64 = 0.05;
-/// After so many runs that do not count, the benchmark fails.
-const DISCARDED_MAX: usize = 60;
+/// After so many runs that do not count, the benchmark fails. Three JVMs on one core need over 60.
+const DISCARDED_MAX: usize = 200;
 
 /// The results of the first `count` runs of `load` that count. `load` returns `None` for a run that
 /// has fallen behind its rate, which does not count either.
