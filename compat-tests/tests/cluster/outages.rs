@@ -127,6 +127,32 @@ fn a_replica_that_was_behind_skips_what_two_killed_ones_have_lost() {
 }
 
 #[test]
+fn a_replica_that_was_behind_and_returns_after_the_election_keeps_its_records() {
+    let mut nodes = three(&[LONG_WAIT]);
+    let shared = lose_last_writes(&mut nodes, Broker::kill);
+
+    nodes.start(&[0, 1]);
+    let failure = "no available replica has the records from offset 0 on";
+    nodes.until("a repair has failed", || {
+        nodes.all.iter().any(|node| node.output().contains(failure))
+    });
+    nodes.start(&[2]);
+    nodes.until_brokers_are_known();
+
+    // No replica has the later records, so only the operator ends the repair.
+    for index in 0..PARTITIONS {
+        let line = format!("partition accept-loss {TOPIC} -p {index} --yes");
+        nodes.until("the loss is accepted", || nodes.command(&line).status.success());
+    }
+    nodes.write();
+
+    for index in 0..PARTITIONS {
+        let fetched = nodes.leader(TOPIC, index).fetch(TOPIC, index, 0, 1 << 20);
+        assert_eq!(batch::split(&fetched.records)[0].next_offset, shared);
+    }
+}
+
+#[test]
 fn an_accepted_loss_keeps_the_records_of_a_replica_that_has_returned() {
     let mut nodes = Nodes::prepare(0, 2, &[LONG_WAIT]).form();
     let shared = lose_last_writes(&mut nodes, Broker::stop);
