@@ -119,7 +119,7 @@ fn real_counts_stay_within_the_bound() {
     ];
     let mut decoded = 0;
     for (key, version, compact, element) in elements {
-        for count in [1_000, 10_000, 50_000, 100_000, 3_000_000] {
+        for count in [1_000, 50_000, 250_000, 450_000, 3_000_000] {
             let body = filled(*compact, count, element);
             let frame_bytes = body.len();
             let peak = peak_bytes(|| {

@@ -249,8 +249,8 @@ fn a_million_verdicts_are_taken_and_a_million_ranges_get_an_error() {
                 let mut answer = Reader::of(read_response(&mut stream).expect("an answer").1);
                 (answer.i8(), answer.i32(), answer.i16()).2
             };
-            assert_eq!([(26_000, 1), (1_000_000, 1)].map(&mut error), [INVALID_REQUEST; 2]);
-            assert_eq!([(1, 1_000_000), (24_000, 1)].map(error), [SHARE_SESSION_NOT_FOUND; 2]);
+            assert_eq!([(120_000, 1), (1_000_000, 1)].map(&mut error), [INVALID_REQUEST; 2]);
+            assert_eq!([(1, 1_000_000), (100_000, 1)].map(error), [SHARE_SESSION_NOT_FOUND; 2]);
         }
     });
 }

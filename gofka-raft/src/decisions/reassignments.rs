@@ -3,6 +3,8 @@
 //! A move begins with the new replicas added to the old ones. It ends when the new ones are in
 //! sync, in `partition_change.rs`, with whatever change of the partition makes that true.
 
+use std::collections::HashSet;
+
 use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, TopicPartition};
 
@@ -125,11 +127,13 @@ pub fn list_reassignments(
     image: &MetadataImage,
     partitions: Option<&[TopicPartition]>,
 ) -> Vec<OngoingReassignment> {
+    let named: Option<HashSet<&TopicPartition>> = partitions.map(|named| named.iter().collect());
+
     let mut ongoing = Vec::new();
     for topic in image.topics.values() {
         for (index, now) in (0..).zip(&topic.partitions).filter(|(_, now)| now.is_reassigning()) {
             let partition = TopicPartition::new(topic.name.as_str(), index);
-            if partitions.is_none_or(|asked| asked.contains(&partition)) {
+            if named.as_ref().is_none_or(|named| named.contains(&partition)) {
                 ongoing.push(OngoingReassignment {
                     partition,
                     replicas: now.replicas.clone(),

@@ -134,7 +134,8 @@ fn partitions_of(
 ) -> usize {
     let default = default_partitions(image, environment);
     let each = topics.iter().map(|topic| match topic.assignments.len() {
-        0 => usize::try_from(topic.partitions.unwrap_or(default)).unwrap_or(0),
+        // An invalid count takes time too.
+        0 => usize::try_from(topic.partitions.unwrap_or(default)).unwrap_or(0).max(1),
         assigned => assigned,
     });
     each.fold(0, usize::saturating_add)

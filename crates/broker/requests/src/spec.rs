@@ -72,8 +72,7 @@ impl Api {
 
     /// The response to a request that the grammar has refused, if there is one.
     pub fn refuse(&self, context: &RequestContext, why: Refusal) -> Option<Reply> {
-        let refusal =
-            self.refusal.filter(|_| matches!(why, Refusal::Elements | Refusal::Memory))?;
+        let refusal = self.refusal.filter(|_| why == Refusal::Memory)?;
         let why = format!("Request too large: {why}.");
         Some(refusal(context, ApiError::new(ErrorCode::InvalidRequest, why)))
     }

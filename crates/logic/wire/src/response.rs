@@ -31,7 +31,7 @@ impl From<Refusal> for MalformedResponse {
             Refusal::Truncated => Self::Truncated,
             Refusal::Length => Self::Length,
             Refusal::Null | Refusal::Varint | Refusal::Tag => Self::InvalidField,
-            Refusal::Elements | Refusal::UnknownTags | Refusal::Memory => Self::Memory,
+            Refusal::UnknownTags | Refusal::Memory => Self::Memory,
             Refusal::Unknown => Self::Unsupported,
         }
     }

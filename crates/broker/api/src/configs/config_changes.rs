@@ -57,8 +57,7 @@ async fn change_each(
     changes: Vec<Change>,
     validate_only: bool,
 ) -> Vec<((i8, String), Result<(), ApiError>)> {
-    let twice = duplicates::of(changes.iter().map(|change| &change.resource));
-    let twice: Vec<(i8, String)> = twice.into_iter().cloned().collect();
+    let twice = duplicates::of(changes.iter().map(|change| change.resource.clone()));
     let mut answers = Vec::with_capacity(changes.len());
     let mut for_controller = Vec::new();
     for change in changes {

@@ -67,6 +67,7 @@ pub async fn handle(context: &RequestContext, request: DeleteTopicsRequest) -> O
     let strict = context.api_version >= STRICT_QUOTA_SINCE;
     let (allowed, admitted) = mutations::admit(context, strict, changes.collect());
     let no_backup = context.broker.tiering.before_deletion(&allowed).await.err();
+    let unsaved: HashSet<_> = no_backup.iter().flat_map(|failure| &failure.topics).collect();
     let made = topics::delete(&context.broker, allowed).await;
     let answers = admitted.answers(context, made);
     let refused = results.iter().filter_map(|result| ErrorCode::from_code(result.error_code));
@@ -75,7 +76,7 @@ pub async fn handle(context: &RequestContext, request: DeleteTopicsRequest) -> O
         results.push(match answer {
             Ok((name, id)) => {
                 audit_events::deleted(context, &name, id);
-                let warning = no_backup.as_ref().filter(|failure| failure.topics.contains(&id));
+                let warning = if unsaved.contains(&id) { no_backup.as_ref() } else { None };
                 if let Some(why) = warning {
                     log::warn!(topic = %name, "a topic was deleted, and {why}");
                 }

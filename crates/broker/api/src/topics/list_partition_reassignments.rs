@@ -74,7 +74,7 @@ fn answer(ongoing: &[OngoingReassignment]) -> ListPartitionReassignmentsResponse
             .with_adding_replicas(broker_ids(&one.adding))
             .with_removing_replicas(broker_ids(&one.removing));
         let name = one.partition.topic.as_str();
-        match topics.iter_mut().find(|topic| topic.name.as_str() == name) {
+        match topics.last_mut().filter(|topic| topic.name.as_str() == name) {
             Some(topic) => topic.partitions.push(partition),
             None => topics.push(
                 OngoingTopicReassignment::default()

@@ -16,6 +16,7 @@
 //! offline replicas; 7 leader epochs; 8 authorized operations (KIP-430); 10 topic ids in the
 //! response, 12 in the request (KIP-516); 13 top-level error (KIP-1102).
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use gofka_auth::authorizer::{Operation, ResourceType};
@@ -225,10 +226,12 @@ async fn create_missing(
 /// Hides the topics that were just created (`made`) and have a leader other than this broker, which
 /// may not know them yet. Clients would mistake a part of a topic for the whole.
 fn hide_unheard_of(node: NodeId, made: &[String], topics: &mut [MetadataResponseTopic]) {
+    let made: HashSet<&str> = made.iter().map(String::as_str).collect();
+
     for topic in topics {
         let name = topic.name.as_ref().map_or("", |name| name.as_str());
         let is_elsewhere = topic.partitions.iter().any(|it| it.leader_id.0 != node.0);
-        if is_elsewhere && made.iter().any(|made| made == name) {
+        if is_elsewhere && made.contains(name) {
             let operations = topic.topic_authorized_operations;
             *topic = missing(name).with_topic_authorized_operations(operations);
         }

@@ -5,6 +5,9 @@
 //! Version notes: 1 adds a filter by duration (KIP-994); 2 a filter by regular expression, which
 //! must match the whole transactional id (KIP-1152).
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use gofka_auth::authorizer::{Operation, ResourceType};
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::ProducerId;
@@ -31,9 +34,11 @@ pub async fn handle(context: &RequestContext, request: ListTransactionsRequest) 
     };
     let (states, unknown) = states(&request.state_filters);
     let nothing_fits = states.is_empty() && !unknown.is_empty();
+    let mut producers = BTreeSet::new();
+    producers.extend(request.producer_id_filters.iter().map(|id| ProducerId(id.0)));
     let filter = ListFilter {
         states,
-        producers: request.producer_id_filters.iter().map(|id| ProducerId(id.0)).collect(),
+        producers: Arc::new(producers),
         open_ms: Some(request.duration_filter).filter(|duration| *duration >= 0),
     };
     let pending = context.broker.transactions.submit_all(context.now, &Command::List(filter));
@@ -63,7 +68,8 @@ pub async fn handle(context: &RequestContext, request: ListTransactionsRequest) 
 fn states(names: &[StrBytes]) -> (Vec<State>, Vec<StrBytes>) {
     let state = |name: &str| State::ALL.into_iter().find(|state| state.name() == name);
     let unknown = names.iter().filter(|name| state(name.as_str()).is_none()).cloned();
-    (names.iter().filter_map(|name| state(name.as_str())).collect(), unknown.collect())
+    let is_named = |state: &State| names.iter().any(|name| name.as_str() == state.name());
+    (State::ALL.into_iter().filter(is_named).collect(), unknown.collect())
 }
 
 fn pattern(text: Option<&StrBytes>) -> Result<Option<Regex>, ErrorCode> {

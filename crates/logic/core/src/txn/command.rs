@@ -1,5 +1,8 @@
 //! The commands, replies and events of a transaction shard.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use super::transaction::{State, Transaction};
 use crate::error::ErrorCode;
 use crate::ids::{ProducerId, ProducerIdAndEpoch, TopicPartition, TransactionalId};
@@ -92,8 +95,8 @@ impl Marker {
 pub struct ListFilter {
     /// Their states.
     pub states: Vec<State>,
-    /// Their producers.
-    pub producers: Vec<ProducerId>,
+    /// Their producers. Flink lists all those of a topic, and all shards share this set.
+    pub producers: Arc<BTreeSet<ProducerId>>,
     /// They have been open for longer than this many milliseconds.
     pub open_ms: Option<i64>,
 }

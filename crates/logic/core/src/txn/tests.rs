@@ -458,7 +458,7 @@ fn ids_are_listed_and_expire_when_they_are_unused() {
     };
     assert_eq!(listed(ListFilter::default()), 1);
     assert_eq!(listed(ListFilter { states: vec![State::Empty], ..ListFilter::default() }), 0);
-    let other = vec![ProducerId(producer.0 + 1)];
+    let other = std::sync::Arc::new([ProducerId(producer.0 + 1)].into());
     assert_eq!(listed(ListFilter { producers: other, ..ListFilter::default() }), 0);
     assert_eq!(listed(ListFilter { open_ms: Some(9), ..ListFilter::default() }), 1);
     assert_eq!(listed(ListFilter { open_ms: Some(10), ..ListFilter::default() }), 0);

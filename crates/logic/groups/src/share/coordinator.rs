@@ -168,7 +168,9 @@ impl StateMachine for Shard {
                     state
                 });
             }
-            Command::Forget(topics) => {
+            Command::Forget(ids) => {
+                let mut topics = BTreeSet::new();
+                topics.extend(ids);
                 let gone = self.entries.keys().filter(|key| topics.contains(&key.partition.topic));
                 step.records.extend(gone.map(|key| ShareRecord::Snapshot(key.clone(), None)));
             }

@@ -1,7 +1,7 @@
-//! Limits of messages: the frame's size, the number of elements, and the memory after decoding.
+//! Limits of messages: the frame's size, and the memory that the message needs beside its frame.
 //!
 //! Used by the walker, and by the connection for the frame. One request never takes more memory
-//! than its frame and 64 MiB, including what a handler creates for each element.
+//! than its frame and 128 MiB, including what a handler creates for each element.
 
 const KIB: usize = 1024;
 const MIB: usize = 1024 * KIB;
@@ -11,75 +11,58 @@ const MIB: usize = 1024 * KIB;
 pub struct Limits {
     /// Bytes of the frame; `None` means what `socket.request.max.bytes` allows.
     pub frame_bytes_max: Option<usize>,
-    /// Elements of all arrays together.
-    pub elements_max: usize,
-    /// So many elements of a single byte count as one.
-    pub bytes_per_element: usize,
     /// Tagged fields that no schema knows; clients send them only to newer brokers than this.
     pub unknown_tags_max: usize,
-    /// Bytes of the decoded message beside the frame, as estimated from the grammar.
-    pub decoded_bytes_max: usize,
+    /// Bytes beside the frame, as estimated from the grammar.
+    pub memory_bytes_max: usize,
+    /// What a handler creates for an element of an array: its result, also in encoded form.
+    pub(super) result_bytes: usize,
+    /// How often a handler may copy the names above an element, such as a partition's topic.
+    pub(super) name_copies: usize,
 }
 
-/// A response of `body_bytes`. Only its memory is limited, which also bounds what it counts.
+/// A response of `body_bytes`.
 ///
 /// The densest real responses, lists of bare error codes, take 33 times their size. The settings
 /// of 100,000 topics take about 1 GiB.
 pub(super) fn of_response(body_bytes: usize) -> Limits {
     Limits {
-        elements_max: usize::MAX,
+        frame_bytes_max: None,
         unknown_tags_max: usize::MAX,
-        decoded_bytes_max: body_bytes.saturating_add(KIB).saturating_mul(64).min(2048 * MIB),
-        ..RECORDS
+        memory_bytes_max: body_bytes.saturating_add(KIB).saturating_mul(64).min(2048 * MIB),
+        result_bytes: 0,
+        name_copies: 0,
     }
 }
 
 /// Requests that carry records.
-pub(super) const RECORDS: Limits = Limits {
-    frame_bytes_max: None,
-    elements_max: 100_000,
-    bytes_per_element: 1,
-    unknown_tags_max: 256,
-    decoded_bytes_max: 16 * MIB,
-};
+pub(super) const RECORDS: Limits = Limits { frame_bytes_max: None, ..LARGE };
 
-/// Requests about very many partitions, or with blobs of clients.
+/// Requests that list topics, partitions or producers, or have blobs of clients. They have room for
+/// the 100,000 partitions of a node, also if each belongs to another topic.
 pub(super) const LARGE: Limits = Limits {
     frame_bytes_max: Some(32 * MIB),
-    elements_max: 100_000,
-    bytes_per_element: 1,
     unknown_tags_max: 256,
-    decoded_bytes_max: 16 * MIB,
+    memory_bytes_max: 128 * MIB,
+    result_bytes: 256,
+    name_copies: 1,
 };
 
-/// Joins of a group: what a member says of itself under each of its few protocols.
-pub(super) const GROUP: Limits = Limits {
-    frame_bytes_max: Some(8 * MIB),
-    elements_max: 256,
-    bytes_per_element: 1,
-    unknown_tags_max: 256,
-    decoded_bytes_max: 16 * MIB,
-};
+/// Joins of a group: what a member says of itself under each of up to 300 protocols.
+pub(super) const GROUP: Limits = Limits { memory_bytes_max: 128 * KIB, name_copies: 0, ..MEDIUM };
 
-/// Requests about a number of things that an administrator names.
-pub(super) const MEDIUM: Limits = Limits {
-    frame_bytes_max: Some(8 * MIB),
-    elements_max: 50_000,
-    bytes_per_element: 1,
-    unknown_tags_max: 256,
-    decoded_bytes_max: 16 * MIB,
-};
+/// Requests about up to 50,000 groups, ACLs, users or other things that an administrator names.
+pub(super) const MEDIUM: Limits =
+    Limits { frame_bytes_max: Some(8 * MIB), memory_bytes_max: 24 * MIB, ..LARGE };
 
 /// Requests with acknowledgements of a share group: a byte for each of a million records. The
 /// frame takes a range for each, so that such a request can be told what is wrong.
-pub(super) const VERDICTS: Limits =
-    Limits { frame_bytes_max: LARGE.frame_bytes_max, bytes_per_element: 25, ..MEDIUM };
+pub(super) const VERDICTS: Limits = Limits { memory_bytes_max: 48 * MIB, ..LARGE };
 
 /// Requests of a few fields.
 pub(super) const SMALL: Limits = Limits {
     frame_bytes_max: Some(128 * KIB),
-    elements_max: 0,
-    bytes_per_element: 1,
     unknown_tags_max: 64,
-    decoded_bytes_max: MIB,
+    memory_bytes_max: MIB,
+    ..LARGE
 };

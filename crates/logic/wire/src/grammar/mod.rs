@@ -12,6 +12,7 @@ mod sample;
 mod table;
 mod varint;
 mod walk;
+mod wide;
 
 use std::sync::{LazyLock, OnceLock};
 
@@ -64,8 +65,8 @@ pub fn limits(key: i16) -> Option<&'static Limits> {
     REQUESTS.get(key).map(|compiled| compiled.row.limits)
 }
 
-/// Checks a request's body and estimates the bytes that the decoded message takes beside the
-/// frame. Bytes after the last field are ignored, by Kafka and by the codec.
+/// Checks a request's body and estimates the bytes that the decoded message and its handler take
+/// beside the frame. Bytes after the last field are ignored, by Kafka and by the codec.
 pub fn check(key: i16, version: i16, body: &[u8]) -> Result<usize, Refusal> {
     let (row, program) = REQUESTS.program(key, version).ok_or(Refusal::Unknown)?;
     walk::walk(program, row.limits, body)
@@ -80,6 +81,12 @@ pub(crate) fn check_response(key: i16, version: i16, body: &[u8]) -> Result<usiz
 /// A valid request body, for tests and for fuzzing; the same for the same seed.
 pub fn sample_body(key: i16, version: i16, seed: u64) -> Vec<u8> {
     sample::body(REQUESTS.program(key, version).expect("the API has a grammar").1, seed)
+}
+
+/// For each array of a request, a valid body in which that array has `count` different elements.
+pub fn wide_bodies(key: i16, version: i16, count: u32) -> impl Iterator<Item = Vec<u8>> {
+    let program = REQUESTS.program(key, version).expect("the API has a grammar").1;
+    (0..).map_while(move |array| wide::body(program, array, count))
 }
 
 /// Like [`sample_body`], for a response.

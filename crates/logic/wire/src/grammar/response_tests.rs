@@ -157,7 +157,7 @@ fn passes_when_larger<R: Request>(response: &R::Response, times: usize) {
     let body = encoded(response, version);
     let decoded_bytes = check_response(R::KEY, version, &body).unwrap();
     let limits = limits::of_response(body.len() * times);
-    assert!(decoded_bytes * times < limits.decoded_bytes_max, "{}", R::KEY);
+    assert!(decoded_bytes * times < limits.memory_bytes_max, "{}", R::KEY);
 }
 
 #[test]

@@ -155,7 +155,32 @@ fn counts_are_capped_even_when_true() {
     let count = 3_000_000u32;
     let mut body = count.to_be_bytes().to_vec();
     body.resize(4 + 2 * count as usize, 0);
-    assert_eq!(check(3, 1, &body), Err(Refusal::Elements));
+    assert_eq!(check(3, 1, &body), Err(Refusal::Memory));
+}
+
+#[test]
+fn a_long_name_counts_for_each_of_its_partitions() {
+    let elect_leaders = |name_bytes: u16| {
+        let mut body = [&1_u32.to_be_bytes()[..], &name_bytes.to_be_bytes()].concat();
+        body.resize(body.len() + usize::from(name_bytes), b't');
+        body.extend(100_000_u32.to_be_bytes());
+        body.resize(body.len() + 4 * 100_000 + 4, 0);
+        check(crate::ApiKey::ElectLeaders as i16, 0, &body).err()
+    };
+
+    assert_eq!([249, 32_000].map(elect_leaders), [None, Some(Refusal::Memory)]);
+}
+
+#[test]
+fn wide_bodies_are_valid() {
+    for key in table::ROWS.iter().map(|row| row.key as i16) {
+        for version in 0..VERSIONS as i16 {
+            for body in wide_bodies(key, version, 130) {
+                assert_eq!(check(key, version, &body).err(), None, "{key} {version}");
+                assert!(check(key, version, &body[..body.len() - 1]).is_err(), "{key} {version}");
+            }
+        }
+    }
 }
 
 #[test]

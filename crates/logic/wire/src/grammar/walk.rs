@@ -18,11 +18,9 @@ pub enum Refusal {
     Varint,
     #[error("a tagged field is unknown in this version or has the wrong size")]
     Tag,
-    #[error("the request has more elements than this API allows")]
-    Elements,
     #[error("the request has too many unknown tagged fields")]
     UnknownTags,
-    #[error("the request would use more memory than this API allows")]
+    #[error("the request has so many elements that it would use more memory than this API allows")]
     Memory,
     #[error("the API key or version is not supported")]
     Unknown,
@@ -35,8 +33,8 @@ const STRUCTURE_BYTES: usize = 96;
 /// A tree's first node, made for a first unknown tag; further ones share it in part.
 const UNKNOWN_TAG_BYTES: usize = 512;
 
-/// Walks `body` and returns an estimate of the decoded message's size. Bytes after the last field
-/// are left alone, as Kafka does.
+/// Walks `body` and estimates the memory of the decoded message and of its handler. Bytes after the
+/// last field are left alone, as Kafka does.
 pub(super) fn walk(program: &Program, limits: &Limits, body: &[u8]) -> Result<usize, Refusal> {
     let mut walker = Walker::new(body, program.flexible, limits);
     walker.structure(&program.body)?;
@@ -54,21 +52,26 @@ struct Walker<'a> {
     rest: &'a [u8],
     flexible: bool,
     limits: &'a Limits,
-    elements: usize,
     unknown_tags: usize,
     decoded: usize,
+    /// The strings so far in the enclosing structures, such as a group ID and a topic name.
+    name_bytes: usize,
 }
 
 impl<'a> Walker<'a> {
     fn new(rest: &'a [u8], flexible: bool, limits: &'a Limits) -> Self {
-        Self { rest, flexible, limits, elements: 0, unknown_tags: 0, decoded: 0 }
+        Self { rest, flexible, limits, unknown_tags: 0, decoded: 0, name_bytes: 0 }
     }
 
     fn structure(&mut self, structure: &Structure) -> Result<(), Refusal> {
         self.hold(STRUCTURE_BYTES)?;
+
+        let outer_name_bytes = self.name_bytes;
         for field in &structure.fields {
             self.field(field)?;
         }
+        self.name_bytes = outer_name_bytes;
+
         if self.flexible { self.tags(structure) } else { Ok(()) }
     }
 
@@ -88,7 +91,13 @@ impl<'a> Walker<'a> {
                 }
                 self.structure(structure)
             }
-            Shape::Text | Shape::Blob => self.run(&field.shape, field.nullable),
+            Shape::Text => {
+                let before = self.rest.len();
+                self.run(&field.shape, field.nullable)?;
+                self.name_bytes += before - self.rest.len();
+                Ok(())
+            }
+            Shape::Blob => self.run(&field.shape, field.nullable),
             Shape::Array(element) => self.array(element, field.nullable),
         }
     }
@@ -112,13 +121,13 @@ impl<'a> Walker<'a> {
         if count > self.rest.len() {
             return Err(Refusal::Length);
         }
-        self.elements += match element {
-            Shape::Fixed(1) => count.div_ceil(self.limits.bytes_per_element),
-            _ => count,
+        // An acknowledgement or a producer ID is only copied, and gets no result of its own.
+        let element_bytes = match element {
+            Shape::Fixed(1 | 8) => self.limits.result_bytes / 8,
+            _ => self.limits.result_bytes + self.limits.name_copies * self.name_bytes,
         };
-        if self.elements > self.limits.elements_max {
-            return Err(Refusal::Elements);
-        }
+        self.hold(count.saturating_mul(element_bytes))?;
+
         match element {
             Shape::Fixed(size) => {
                 self.hold(count * size)?;
@@ -187,8 +196,8 @@ impl<'a> Walker<'a> {
     }
 
     fn hold(&mut self, bytes: usize) -> Result<(), Refusal> {
-        self.decoded += bytes;
-        if self.decoded > self.limits.decoded_bytes_max { Err(Refusal::Memory) } else { Ok(()) }
+        self.decoded = self.decoded.saturating_add(bytes);
+        if self.decoded > self.limits.memory_bytes_max { Err(Refusal::Memory) } else { Ok(()) }
     }
 }
 

@@ -87,8 +87,9 @@ impl TransactionReporter {
                 done = calls.next() => done,
                 () = self.any_outdated(routes) => None,
             };
-            let Some(done) = done else { return };
-            routes.retain(|route| !done.contains(&route.target.name));
+            let Some(mut done) = done else { return };
+            done.sort_unstable();
+            routes.retain(|route| done.binary_search(&route.target.name).is_err());
         }
     }
 

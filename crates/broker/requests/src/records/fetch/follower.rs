@@ -12,8 +12,8 @@ use gofka_replicas::partition::Partitions;
 
 use super::plan::Source;
 
-/// The indexes of the sources for which `follower` has exceeded the replication throttle. The
-/// session is not updated for them: the next fetch returns what this one does not.
+/// The ascending indexes of the sources for which `follower` has exceeded the replication throttle.
+/// The session is not updated for them: the next fetch returns what this one does not.
 pub(super) fn held_back(
     partitions: &Partitions,
     follower: NodeId,

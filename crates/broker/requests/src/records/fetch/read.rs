@@ -146,7 +146,7 @@ pub(super) fn read_all(
     for (at, ((_, target), source)) in targets.iter().zip(sources).enumerate() {
         let outcome = match source {
             Source::Here(partition) => {
-                let is_held_back = held_back.contains(&at)
+                let is_held_back = held_back.binary_search(&at).is_ok()
                     || (downloads_left == 0 && partition.needs_download(target.offset));
                 let wanted = usize::try_from(target.max_bytes).unwrap_or(0);
                 let request = ReadRequest {

@@ -25,7 +25,8 @@ const ITEMS_PER_MS: usize = 50;
 /// Comparing a group's topics is this many times cheaper than an assignment.
 const COMPARISONS_PER_ITEM: usize = 10;
 
-/// The most elements in a heartbeat. A member must be able to report all its partitions.
+/// The most elements in a heartbeat that every release accepts. A member must be able to report
+/// all its partitions.
 const ELEMENTS_MAX: usize = 100_000;
 
 type Topics<'a> = BTreeMap<&'a TopicName, TopicShape>;
