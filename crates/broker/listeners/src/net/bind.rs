@@ -112,6 +112,14 @@ impl Bound {
             };
             let sockets = bind(spec, options).await.map_err(fail)?;
             let port = port_of(&sockets[0]).map_err(fail)?;
+            if spec.host.parse() == Ok(Ipv4Addr::UNSPECIFIED) {
+                log::info!(
+                    "listener {name} on 0.0.0.0 accepts only IPv4 clients, unlike Kafka's. To \
+                     accept IPv6 clients too, remove the host from its address, which leaves :{port}",
+                    name = spec.info.name
+                );
+            }
+
             let info = Arc::new(spec.info.clone());
             let context = Arc::new(ListenerContext { info, protection: spec.protection.clone() });
             bound.push(BoundListener { context, sockets, owner_sockets: Vec::new(), port });
