@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use gofka_api::TABLE;
+use gofka_api::old_versions::oldest;
 use gofka_config::{Inputs, Role, ServerConfig};
 use gofka_node::logging::Logging;
 use gofka_wire::grammar;
@@ -50,8 +51,8 @@ pub(crate) fn start(dir: &Path) {
 
 pub(crate) fn seeds() -> impl Iterator<Item = Vec<u8>> {
     (0u8..).zip(TABLE).flat_map(|(which, entry)| {
-        (entry.api.lowest()..=entry.api.highest()).flat_map(move |version| {
-            let nth = (version - entry.api.lowest()) as u8;
+        (oldest(entry.api)..=entry.api.highest()).flat_map(move |version| {
+            let nth = (version - oldest(entry.api)) as u8;
             let tags = if entry.api.request_header_version(version) >= 2 { &[0][..] } else { &[] };
             (1..4).map(move |seed| {
                 let body = grammar::sample_body(entry.api.key(), version, seed);
@@ -64,8 +65,8 @@ pub(crate) fn seeds() -> impl Iterator<Item = Vec<u8>> {
 /// One input.
 pub(crate) fn run(data: &[u8]) {
     let [which, version, rest @ ..] = data else { return };
-    let api = &TABLE[*which as usize % TABLE.len()].api;
-    let version = api.lowest() + i16::from(*version) % (api.highest() - api.lowest() + 1);
+    let api = TABLE[*which as usize % TABLE.len()].api;
+    let version = oldest(api) + i16::from(*version) % (api.highest() - oldest(api) + 1);
     let mut frame = Vec::new();
     frame.extend((rest.len() as i32 + 8).to_be_bytes());
     frame.extend(api.key().to_be_bytes());

@@ -32,6 +32,8 @@ mod login_modules;
 mod logins;
 #[path = "../../fuzz/bodies/name_rules.rs"]
 mod name_rules;
+#[path = "../../fuzz/bodies/old_messages.rs"]
+mod old_messages;
 #[path = "../../fuzz/bodies/records.rs"]
 mod records;
 #[path = "../../fuzz/bodies/recovery.rs"]
@@ -97,6 +99,11 @@ fn no_journal_or_summary_costs_a_synced_record() {
 #[test]
 fn records_of_a_produce_take_any_bytes() {
     feed(records::seeds(), 50, records::run);
+}
+
+#[test]
+fn conversions_of_old_messages_take_any_bytes() {
+    feed(old_messages::seeds(), 200, old_messages::run);
 }
 
 #[test]

@@ -46,6 +46,7 @@ pub(super) fn net(config: &ServerConfig, limits: ConnectionLimits) -> NetOptions
         // Known once HTTP is served.
         pages: None,
         find_api: defaults.find_api,
+        serves_old_versions: defaults.serves_old_versions,
     }
 }
 

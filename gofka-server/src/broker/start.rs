@@ -9,6 +9,7 @@ use gofka_cluster::links::ClusterLinks;
 use gofka_config::{Role, ServerConfig};
 use gofka_core::config::broker_setting;
 use gofka_core::ids::BrokerEpoch;
+use gofka_faults::KafkaRelease;
 use gofka_listeners::net::{Bound, ConnectionLimits, ListenerSpec, Listeners};
 use gofka_node::log;
 use gofka_node::logging::Logging;
@@ -133,8 +134,10 @@ impl Running {
             faults.attach(&broker);
             pages.inject_faults(&broker);
         }
-        if broker.faults.get().is_some() {
+        if let Some(faults) = broker.faults.get() {
             net_options.find_api = crate::faults::find;
+            net_options.serves_old_versions =
+                faults.kafka_release.is_none_or(KafkaRelease::has_old_versions);
         }
         let rest =
             Arc::new(RestApi::new(broker.clone(), &port, net_options.find_api, open_files_max()));

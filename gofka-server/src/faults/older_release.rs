@@ -33,6 +33,14 @@ pub(super) fn limit(response: &mut ApiVersionsResponse, release: KafkaRelease) {
     response.api_keys.retain_mut(|api| {
         let highest = ApiKey::of(api.api_key).and_then(|key| release.highest_version(key));
         api.max_version = api.max_version.min(highest.unwrap_or(-1));
+
+        // Kafka 4 still advertises Produce 0, without which older librdkafka does not compress.
+        if !release.has_old_versions()
+            && api.api_key != ApiKey::Produce as i16
+            && let Some(entry) = gofka_api::find(api.api_key)
+        {
+            api.min_version = entry.api.lowest();
+        }
         api.min_version <= api.max_version
     });
     if release < KafkaRelease::WITH_FEATURES {

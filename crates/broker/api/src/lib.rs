@@ -11,6 +11,7 @@ pub mod cluster;
 pub mod common;
 pub mod configs;
 pub mod groups;
+pub mod old_versions;
 pub mod security;
 pub mod shares;
 #[cfg(test)]

@@ -1,9 +1,10 @@
 //! Generates `docs/reference/protocol-support.md` from the table of APIs.
 
-use gofka_pages::{assert_current, page, table};
-use gofka_requests::Api;
+use std::cmp::Ordering;
 
-use crate::TABLE;
+use gofka_pages::{assert_current, page, table};
+
+use crate::{TABLE, old_versions};
 
 const INTRODUCTION: &str = "\
 # Protocol support
@@ -11,6 +12,7 @@ const INTRODUCTION: &str = "\
 This page lists the Kafka APIs and versions that Gofka supports. Gofka accepts a request only if it
 is in this table, and advertises these versions in its ApiVersions response. \"Flexible from\" is
 the first supported version that uses compact lengths and tagged fields (KIP-482).
+Gofka also serves the [old versions](old-clients.md) that Kafka 4 has removed.
 ";
 
 fn document() -> String {
@@ -19,20 +21,21 @@ fn document() -> String {
         let flexible = (api.lowest()..=api.highest())
             .find(|version| api.request_header_version(*version) >= 2)
             .map_or_else(|| "-".to_owned(), |version| version.to_string());
-        [api.key().to_string(), format!("{:?}", api.api_key()), versions(api), flexible]
+        let current = range(api.lowest(), api.highest());
+        let old = range(old_versions::oldest(api), api.lowest() - 1);
+
+        [api.key().to_string(), format!("{:?}", api.api_key()), current, old, flexible]
     });
-    page(&[INTRODUCTION.to_owned(), table(["Key", "API", "Versions", "Flexible from"], rows)])
+    let header = ["Key", "API", "Versions", "Old versions", "Flexible from"];
+    page(&[INTRODUCTION.to_owned(), table(header, rows)])
 }
 
-fn versions(api: &Api) -> String {
-    let served = match (api.lowest(), api.highest()) {
-        (only, highest) if only == highest => only.to_string(),
-        (lowest, highest) => format!("{lowest}-{highest}"),
-    };
-    if api.lowest_advertised() < api.lowest() {
-        return format!("{served}, advertised from {}", api.lowest_advertised());
+fn range(lowest: i16, highest: i16) -> String {
+    match lowest.cmp(&highest) {
+        Ordering::Less => format!("{lowest}-{highest}"),
+        Ordering::Equal => lowest.to_string(),
+        Ordering::Greater => "-".to_owned(),
     }
-    served
 }
 
 #[test]

@@ -105,6 +105,11 @@ impl KafkaRelease {
     /// The first release whose clients act on the feature levels in ApiVersions.
     pub const WITH_FEATURES: Self = Self(40);
 
+    /// Whether the release serves the request versions that KIP-896 has removed.
+    pub fn has_old_versions(self) -> bool {
+        self.0 < 40
+    }
+
     /// The highest version of `api`, or `None` if the release lacks it.
     pub fn highest_version(self, api: ApiKey) -> Option<i16> {
         let (_, steps) = HIGHEST_VERSIONS.iter().find(|row| row.0 == api)?;

@@ -169,6 +169,11 @@ impl Reply {
         self
     }
 
+    /// Takes the memory that was reserved for the body.
+    pub fn take_permit(&mut self) -> Option<MemoryPermit> {
+        self.permit.take()
+    }
+
     /// The body in one piece. `None` if the reply closes the connection, or a file cannot be read.
     /// Fetch leaves records in their file only if they are verified and in the page cache.
     pub fn into_body(self) -> Option<Bytes> {

@@ -14,7 +14,6 @@ pub struct Api {
     key: ApiKey,
     lowest: i16,
     highest: i16,
-    advertised_from: i16,
     changes: States,
     sees: States,
     refusal: Option<fn(&RequestContext, ApiError) -> Reply>,
@@ -35,20 +34,12 @@ impl Api {
             key: ApiKey::of(R::KEY).expect("it is one of Kafka's APIs"),
             lowest,
             highest,
-            advertised_from: lowest,
             changes: States::NONE,
             sees: States::NONE,
             refusal: None,
             request_header_version: <R as HeaderVersion>::header_version,
             response_header_version: <R::Response as HeaderVersion>::header_version,
         }
-    }
-
-    /// Advertises versions from `version` on, below the supported ones. Older librdkafka assumes
-    /// that a broker without Produce 0 lacks features.
-    pub const fn advertised_from(mut self, version: i16) -> Self {
-        self.advertised_from = version;
-        self
     }
 
     /// Declares that a request changes `states` until its response is ready.
@@ -97,7 +88,7 @@ impl Api {
         self.key
     }
 
-    /// Lowest supported version.
+    /// The handler's lowest version. `gofka_api::old_versions` translates lower ones.
     pub const fn lowest(&self) -> i16 {
         self.lowest
     }
@@ -105,11 +96,6 @@ impl Api {
     /// Highest supported and advertised version.
     pub const fn highest(&self) -> i16 {
         self.highest
-    }
-
-    /// Lowest version that ApiVersions advertises.
-    pub const fn lowest_advertised(&self) -> i16 {
-        self.advertised_from
     }
 
     /// Whether requests of `version` reach the handler.

@@ -256,4 +256,7 @@ pub struct NodeFacts {
     /// The cause, the main clients and the remedy of each overload of the last minute.
     #[serde(default)]
     pub shortages: Vec<String>,
+    /// The clients that have sent request versions from before Kafka 4 in the last hour.
+    #[serde(default)]
+    pub old_clients: Vec<String>,
 }

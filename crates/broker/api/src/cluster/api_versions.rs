@@ -22,7 +22,7 @@ use gofka_wire::messages::api_versions::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use crate::TABLE;
+use crate::{TABLE, old_versions};
 
 /// This API's entry in the API table.
 pub const API: Api = Api::new::<ApiVersionsRequest>(0, 5);
@@ -107,7 +107,7 @@ pub fn unsupported_version() -> Reply {
 }
 
 fn advertised(api: &Api) -> ApiVersion {
-    let (min_version, max_version) = (api.lowest_advertised(), api.highest());
+    let (min_version, max_version) = (old_versions::oldest(api), api.highest());
     ApiVersion { api_key: api.key(), min_version, max_version }
 }
 

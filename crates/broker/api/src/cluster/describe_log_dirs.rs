@@ -79,6 +79,7 @@ fn node_facts(context: &RequestContext, dirs: &[DirDescription]) -> Option<NodeF
         damaged_replicas: Some(damaged),
         refused_truncations: broker.partitions.refused_truncations(),
         shortages: broker.metrics.shortages.describe(broker.clock.monotonic()),
+        old_clients: broker.metrics.old_clients.describe(broker.clock.monotonic()),
     })
 }
 

@@ -115,7 +115,7 @@ impl Bound {
             if spec.host.parse() == Ok(Ipv4Addr::UNSPECIFIED) {
                 log::info!(
                     "listener {name} on 0.0.0.0 accepts only IPv4 clients, unlike Kafka's. To \
-                     accept IPv6 clients too, remove the host from its address, which leaves :{port}",
+                     accept IPv6 clients too, remove its host, which leaves the address :{port}",
                     name = spec.info.name
                 );
             }

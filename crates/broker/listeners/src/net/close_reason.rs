@@ -3,6 +3,7 @@
 //! Created by `connection.rs`, `reader.rs` and `authentication.rs`.
 
 use std::fmt;
+use std::sync::Arc;
 
 use gofka_node::audit::{self, Refused, SessionEnded};
 use gofka_node::log;
@@ -40,6 +41,8 @@ pub(crate) enum CloseReason {
         version: i16,
         error: UndecodableBody,
     },
+    /// A refused request, with the ID of its client.
+    OfClient(Arc<str>, Box<Self>),
     Overdue(Overdue),
     /// The broker is stopping and has not served the client yet (`reset.rs`).
     Reset,
@@ -61,6 +64,7 @@ impl fmt::Display for CloseReason {
             Self::Undecodable { api, version, error } => {
                 write!(f, "connection closed: invalid {api} request (version {version}): {error}")
             }
+            Self::OfClient(id, reason) => write!(f, "{reason} (client ID {:?})", audit::shown(id)),
             Self::Overdue(Overdue::SlowSender) => {
                 write!(f, "connection closed: the client took too long to send a request")
             }
@@ -75,6 +79,22 @@ impl fmt::Display for CloseReason {
 }
 
 impl CloseReason {
+    /// Adds the client ID, if the reason is a refused request.
+    pub(crate) fn of_client(self, client_id: Option<Arc<str>>) -> Self {
+        let is_about_request = match &self {
+            Self::Frame(
+                FrameError::Io(_) | FrameError::EndInside | FrameError::WrongProtocol(_),
+            ) => false,
+            Self::Frame(_) | Self::Body { .. } | Self::Undecodable { .. } => true,
+            _ => false,
+        };
+
+        match client_id {
+            Some(id) if is_about_request => Self::OfClient(id, Box::new(self)),
+            _ => self,
+        }
+    }
+
     /// Logs the reason. Idle connections and disconnects are routine and need no warning.
     pub(crate) fn tell(&self, shared: &ConnectionContext, info: &ConnectionInfo) {
         let now = shared.clock.monotonic();

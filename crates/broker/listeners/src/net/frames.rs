@@ -6,8 +6,10 @@
 
 use std::future::poll_fn;
 use std::io;
+use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
+use gofka_api::old_versions;
 use gofka_node::transport::socket::SCRATCH_BYTES;
 use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_raft::PeerApi;
@@ -16,7 +18,7 @@ use gofka_wire::ApiKey;
 
 use super::activity::Activity;
 use super::connection_context::ConnectionContext;
-use super::header::{PRELUDE_BYTES, Prelude};
+use super::header::{self, PRELUDE_BYTES, Prelude};
 use super::wrong_protocol::WrongProtocol;
 
 const SIZE_BYTES: usize = 4;
@@ -126,6 +128,13 @@ impl<'a, T: Transport> Frames<'a, T> {
         Ok(Some(Frame { prelude, entry, rest: frame.freeze(), bytes, permit }))
     }
 
+    /// The client ID in the frame that was refused, if it has arrived.
+    pub(crate) fn client_id(&self) -> Option<Arc<str>> {
+        let rest = self.received.get(SIZE_BYTES + PRELUDE_BYTES..)?;
+        let client_id = header::parse_rest(rest, 1).ok()?.client_id?;
+        Some(String::from_utf8_lossy(client_id).into())
+    }
+
     fn check_size(&self, bytes: [u8; SIZE_BYTES]) -> Result<usize, FrameError> {
         let size = i32::from_be_bytes(bytes);
         let limit = self.shared.options.request_bytes_max;
@@ -145,7 +154,11 @@ impl<'a, T: Transport> Frames<'a, T> {
     fn check_api(&self, prelude: Prelude, size: usize) -> Result<&'static Entry, FrameError> {
         let Prelude { key, version, .. } = prelude;
         let entry = (self.shared.find)(key).ok_or(FrameError::UnservedKey(key))?;
-        if !entry.api.serves(version) && !entry.api.answers_any_version() {
+        let is_served = entry.api.serves(version)
+            || entry.api.answers_any_version()
+            || (self.shared.options.serves_old_versions
+                && old_versions::is_old(entry.api, version));
+        if !is_served {
             let api = format!("{:?}", entry.api.api_key());
             return Err(FrameError::UnservedVersion { api, version });
         }

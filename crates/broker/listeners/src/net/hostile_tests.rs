@@ -3,9 +3,10 @@
 //! time, and memory stays bounded.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
-use gofka_api::TABLE;
+use gofka_api::{TABLE, old_versions};
 use gofka_requests::{ListenerInfo, ListenerKind};
 use gofka_wire::ApiKey;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -53,7 +54,7 @@ impl Case {
 fn cases() -> Vec<Case> {
     let mut cases = Vec::new();
     for entry in TABLE {
-        for version in entry.api.lowest()..=entry.api.highest() {
+        for version in old_versions::oldest(entry.api)..=entry.api.highest() {
             let header_version = entry.api.request_header_version(version);
             let key = entry.api.key();
             let case = |seed| Case { key, version, header_version, seed };
@@ -101,42 +102,108 @@ fn peak_bytes() -> usize {
     line.split_whitespace().nth(1).and_then(|kib| kib.parse::<usize>().ok()).expect("KiB") * 1024
 }
 
-#[test]
-fn every_request_gets_an_answer_or_an_end() {
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    runtime.block_on(async {
-        let dir = tempfile::tempdir().unwrap();
-        let broker = gofka_assembly::broker_for_tests(dir.path()).await;
-        let info = ListenerInfo { name: "PLAINTEXT".into(), kind: ListenerKind::Client };
-        let spec = ListenerSpec {
-            info,
-            host: "127.0.0.1".into(),
-            port: 0,
-            protection: Protection::default(),
-        };
-        let mut bound = Bound::bind(&[spec], &NetOptions::default()).await.unwrap();
-        bound.listen(&NetOptions::default()).unwrap();
-        let address = bound.addresses()[0][0];
-        let listeners = bound.start(broker, NetOptions::default()).unwrap();
+async fn start(dir: &Path) -> (Listeners, SocketAddr) {
+    let broker = gofka_assembly::broker_for_tests(dir).await;
+    let info = ListenerInfo { name: "PLAINTEXT".into(), kind: ListenerKind::Client };
+    let spec =
+        ListenerSpec { info, host: "127.0.0.1".into(), port: 0, protection: Protection::default() };
 
-        std::fs::write("/proc/self/clear_refs", "5").expect("the kernel resets the peak");
-        let before = peak_bytes();
-        let mut clients = JoinSet::new();
-        for client in 0..CLIENTS {
-            clients.spawn(async move {
-                for case in cases().into_iter().skip(client as usize).step_by(CLIENTS as usize) {
-                    check(address, case).await;
-                }
-            });
-        }
-        while let Some(client) = clients.join_next().await {
-            client.expect("no client found a fault");
-        }
-        let grown = peak_bytes().saturating_sub(before);
+    let mut bound = Bound::bind(&[spec], &NetOptions::default()).await.unwrap();
+    bound.listen(&NetOptions::default()).unwrap();
+    let address = bound.addresses()[0][0];
+    (bound.start(broker, NetOptions::default()).unwrap(), address)
+}
 
-        listeners.stop(Duration::ZERO).await;
-        println!("the process grew by {} MiB", grown >> 20);
-        assert!(grown < MEMORY_BYTES_MAX, "the broker took too much memory");
-    });
+/// The memory that the process takes from now on, at its peak.
+fn watch_memory() -> impl Fn() -> usize {
+    std::fs::write("/proc/self/clear_refs", "5").expect("the kernel resets the peak");
+    let before = peak_bytes();
+    move || peak_bytes().saturating_sub(before)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_request_gets_an_answer_or_an_end() {
+    let dir = tempfile::tempdir().unwrap();
+    let (listeners, address) = start(dir.path()).await;
+
+    let grown = watch_memory();
+    let mut clients = JoinSet::new();
+    for client in 0..CLIENTS {
+        clients.spawn(async move {
+            for case in cases().into_iter().skip(client as usize).step_by(CLIENTS as usize) {
+                check(address, case).await;
+            }
+        });
+    }
+    while let Some(client) = clients.join_next().await {
+        client.expect("no client found a fault");
+    }
+    let grown = grown();
+
+    listeners.stop(Duration::ZERO).await;
+    println!("the process grew by {} MiB", grown >> 20);
+    assert!(grown < MEMORY_BYTES_MAX, "the broker took too much memory");
+}
+
+/// The length of arrays that an API must accept: the partitions of a node, or half as many of the
+/// things that an administrator names.
+fn advertised_length(api: ApiKey) -> u32 {
+    match api {
+        ApiKey::JoinGroup => 256,
+        ApiKey::FindCoordinator
+        | ApiKey::LeaveGroup
+        | ApiKey::DescribeGroups
+        | ApiKey::ListGroups
+        | ApiKey::DeleteGroups
+        | ApiKey::ConsumerGroupDescribe
+        | ApiKey::ShareGroupDescribe
+        | ApiKey::StreamsGroupDescribe
+        | ApiKey::StreamsGroupTopologyDescriptionUpdate
+        | ApiKey::ShareFetch
+        | ApiKey::ShareAcknowledge
+        | ApiKey::CreateAcls
+        | ApiKey::DeleteAcls
+        | ApiKey::DescribeUserScramCredentials
+        | ApiKey::DescribeClientQuotas => 50_000,
+        ApiKey::AlterClientQuotas
+        | ApiKey::AlterUserScramCredentials
+        | ApiKey::CreateDelegationToken
+        | ApiKey::DescribeDelegationToken
+        | ApiKey::DescribeQuorum
+        | ApiKey::UpdateFeatures
+        | ApiKey::ListConfigResources
+        | ApiKey::AddRaftVoter => 20_000,
+        _ => 100_000,
+    }
+}
+
+/// Work that is quadratic in the length of an array exceeds the deadline of `exchange`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_array_can_have_its_advertised_length() {
+    let dir = tempfile::tempdir().unwrap();
+    let (listeners, address) = start(dir.path()).await;
+    let mut problems = Vec::new();
+
+    for api in TABLE.iter().map(|entry| entry.api) {
+        let (key, version) = (api.key(), api.highest());
+        let case =
+            Case { key, version, header_version: api.request_header_version(version), seed: 0 };
+        let bodies = grammar::wide_bodies(key, version, advertised_length(api.api_key()));
+
+        for (array, body) in bodies.enumerate() {
+            let grown = watch_memory();
+            let is_accepted = grammar::check(key, version, &body).is_ok();
+            let response = exchange(address, &case.frame(&body)).await;
+            let grown = grown();
+
+            println!("{api:?}, array {array}: {} MiB", grown >> 20);
+            let is_served = is_accepted && (response.len() > 8 || case.may_be_silent());
+            if !is_served || grown > 2 * MEMORY_BYTES_MAX {
+                problems.push(format!("{api:?}, array {array}: served {is_served}, {grown} bytes"));
+            }
+        }
+    }
+
+    listeners.stop(Duration::ZERO).await;
+    assert!(problems.is_empty(), "{problems:#?}");
 }

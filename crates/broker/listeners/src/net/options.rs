@@ -71,6 +71,8 @@ pub struct NetOptions {
     pub pages: Option<String>,
     /// Looks an API up by its key. A node with fault injection has another table.
     pub find_api: fn(i16) -> Option<&'static Entry>,
+    /// Whether the request versions that Kafka 4 has removed are served.
+    pub serves_old_versions: bool,
 }
 
 impl Default for NetOptions {
@@ -91,6 +93,7 @@ impl Default for NetOptions {
             acceptors: BTreeMap::new(),
             pages: None,
             find_api: find,
+            serves_old_versions: true,
         }
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_api::cluster::api_versions;
+use gofka_api::old_versions;
 use gofka_core::time::MonotonicMs;
 use gofka_node::clock::Stopwatch;
 use gofka_node::metrics::{NOTABLE_DELAY, Resource};
@@ -18,7 +19,7 @@ use gofka_node::security::plain_clients::PlainConnection;
 use gofka_node::trace::{CompletedRequest, Marks};
 use gofka_node::transport::{MemoryPermit, Transport, Usage};
 use gofka_requests::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
-use kafka_protocol::messages::ApiKey;
+use gofka_wire::ApiKey;
 use tokio_util::sync::CancellationToken;
 
 use super::activity::Activity;
@@ -104,10 +105,17 @@ impl<'a, 's> Reader<'a, 's> {
                 // Boxed, so that an idle connection uses no memory for a request.
                 Ok(Some(frame)) => Box::pin(self.take(frame, changing)),
                 Ok(None) => return ReaderEnd::Quiet,
-                Err(error) => return ReaderEnd::CloseReason(CloseReason::Frame(error)),
+                Err(error) => {
+                    let reason = CloseReason::Frame(error).of_client(frames.client_id());
+                    return ReaderEnd::CloseReason(reason);
+                }
             };
-            if let Some(end) = taking.await {
-                return end;
+            match taking.await {
+                None => {}
+                Some(ReaderEnd::Quiet) => return ReaderEnd::Quiet,
+                Some(ReaderEnd::CloseReason(reason)) => {
+                    return ReaderEnd::CloseReason(reason.of_client(self.client_id.clone()));
+                }
             }
         }
     }
@@ -199,7 +207,9 @@ impl<'a, 's> Reader<'a, 's> {
         };
         let mut header_version = api.response_header_version(version);
         let cost = has_quotas.then(|| Arc::new(Cost::new(bytes)));
-        let checked = api.serves(version).then(|| grammar::check(prelude.key, version, &body));
+        let is_current = api.serves(version);
+        let is_served = is_current || old_versions::is_old(api, version);
+        let checked = is_served.then(|| grammar::check(prelude.key, version, &body));
         let outcome = if let Some(Err(refusal)) = checked {
             let Some(reply) = api.refuse(&self.context(api, version, cost), refusal) else {
                 let api = format!("{:?}", api.api_key());
@@ -211,7 +221,11 @@ impl<'a, 's> Reader<'a, 's> {
                 permit.hold(bytes + decoded_bytes).await;
             }
             let context = self.context(api, version, cost);
-            let handled = (entry.handler)(&context, body);
+            let handled = if is_current {
+                (entry.handler)(&context, body)
+            } else {
+                old_versions::handle(entry, &context, body, &mut permit, bytes + decoded_bytes)
+            };
             let handled = match &context.cost {
                 None => handled.await,
                 Some(cost) => Box::pin(counted(&context, cost, handled)).await,
@@ -228,7 +242,15 @@ impl<'a, 's> Reader<'a, 's> {
             header_version = api.response_header_version(0);
             Outcome::Now(api_versions::unsupported_version())
         };
-        permit.release_to(bytes);
+
+        // Stage two of most APIs still has the decoded request. A long poll must not keep that much
+        // of the budget while it waits.
+        let is_long_poll = matches!(api.api_key(), ApiKey::Fetch | ApiKey::ShareFetch);
+        let kept_bytes = match (&outcome, checked) {
+            (Outcome::Later(_), Some(Ok(decoded_bytes))) if !is_long_poll => decoded_bytes,
+            _ => 0,
+        };
+        permit.release_to(bytes + kept_bytes);
         Ok(Handled { prelude, header_version, bytes, changes: api.changed(), permit, outcome })
     }
 

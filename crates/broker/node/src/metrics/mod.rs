@@ -10,6 +10,7 @@ mod gauges;
 mod histogram;
 mod labels;
 mod mirrors;
+mod old_clients;
 mod process;
 mod pushed;
 mod remote;
@@ -37,6 +38,7 @@ use labels::{
     ConsumedLabels, PartitionLabels, RebalanceLabels, ResultLabels, TopicLabel, TopicLabels,
 };
 pub use mirrors::{MirrorMetrics, MirrorTopicMetrics};
+pub use old_clients::OldClients;
 pub use pushed::{PushedByClient, PushedMetrics, PushedSeries};
 pub use remote::{RemoteMetrics, RemoteOperation, RemoteTopic};
 pub use requests::RequestMetrics;
@@ -82,6 +84,8 @@ pub struct Metrics {
     registry: Registry,
     /// Requests by API.
     pub requests: RequestMetrics,
+    /// Requests in versions that Kafka 4 has removed.
+    pub old_clients: OldClients,
     /// Logins and denials.
     pub access: AccessMetrics,
     /// Requests to the schema registry.
@@ -128,6 +132,7 @@ impl Metrics {
         registry.register_collector(Box::new(process::ProcessCollector));
         let gofka = registry.sub_registry_with_prefix("gofka");
         let requests = RequestMetrics::register(gofka);
+        let old_clients = OldClients::register(gofka);
         let access = AccessMetrics::register(gofka);
         let schemas = SchemaMetrics::register(gofka);
         let rest = RestMetrics::register(gofka);
@@ -173,6 +178,7 @@ impl Metrics {
         Self {
             registry,
             requests,
+            old_clients,
             access,
             schemas,
             rest,

@@ -7,6 +7,7 @@
 mod batch;
 mod builder;
 pub mod compression;
+mod from_old;
 mod gaps;
 mod header;
 mod iterate;
@@ -17,12 +18,14 @@ mod producer_reset;
 mod recompress;
 mod records_checked;
 mod stream;
+mod to_old;
 mod validate;
 mod varint;
 
 pub use batch::{Batch, BatchError, BatchView, split};
 pub use builder::{BatchBuilder, HeaderRef, NewRecord, seal};
 pub use compression::CompressionLevel;
+pub use from_old::batch_from_messages;
 pub use gaps::{NextVisible, is_start_filler, skip_unseen, start_filler};
 pub use header::{
     Attributes, BATCH_HEADER_SIZE, BatchHeader, CRC_START, Compression, LENGTH_PREFIX_SIZE, MAGIC,
@@ -36,6 +39,7 @@ pub use producer_reset::{
     FOREIGN_COORDINATOR_EPOCH, PRODUCER_RESET, PRODUCER_RESET_EPOCHS, resets_producers,
 };
 pub use stream::{KEY_BYTES_MAX, RecordHead, RecordStream};
+pub use to_old::{MessageSet, OldFetch, messages_from_batches};
 pub use validate::{
     BatchRejection, Origin, RecordError, TopicCompression, ValidationRules, validate,
 };

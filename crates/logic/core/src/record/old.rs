@@ -1,5 +1,5 @@
-//! Message formats 0 and 1, from before Kafka 0.11. They are not supported, but are recognized so
-//! that recovery does not truncate them as corrupt. `old_records` parses them.
+//! Message formats 0 and 1, from before Kafka 0.11. No log may hold them, but they are recognized
+//! so that recovery does not truncate them as corrupt. `old_records` parses them.
 //!
 //! ```text
 //! 0 offset i64 | 8 size i32 | 12 CRC-32 u32 | 16 magic i8 | 17 attributes i8
@@ -8,6 +8,7 @@
 //! The size counts what follows it, the checksum covers everything from the magic on.
 //! Source: Kafka's protocol guide, "Old Message Format".
 
+use super::batch::BatchError;
 use super::header::LENGTH_PREFIX_SIZE;
 
 const MAGIC_AT: usize = 16;
@@ -37,14 +38,32 @@ impl OldMessage {
 
     /// Whether the complete `message` matches its checksum.
     pub fn is_whole(&self, message: &[u8]) -> bool {
-        if message.len() != self.size {
-            return false;
-        }
-        let stored = &message[LENGTH_PREFIX_SIZE..MAGIC_AT];
-        let mut computed = flate2::Crc::new();
-        computed.update(&message[MAGIC_AT..]);
-        computed.sum().to_be_bytes() == stored
+        message.len() == self.size && check_crc(message).is_ok()
     }
+}
+
+/// Compares the stored checksum of a complete message with that of its bytes.
+pub(super) fn check_crc(message: &[u8]) -> Result<(), BatchError> {
+    let stored = message[LENGTH_PREFIX_SIZE..MAGIC_AT].try_into().expect("it has four bytes");
+    let stored = u32::from_be_bytes(stored);
+    let computed = crc_of(message);
+
+    if stored == computed { Ok(()) } else { Err(BatchError::Crc { stored, computed }) }
+}
+
+/// Sets the size and the checksum of a message whose other fields are written.
+pub(super) fn seal(message: &mut [u8]) {
+    let size = (message.len() - LENGTH_PREFIX_SIZE) as i32;
+    let crc = crc_of(message);
+
+    message[8..LENGTH_PREFIX_SIZE].copy_from_slice(&size.to_be_bytes());
+    message[LENGTH_PREFIX_SIZE..MAGIC_AT].copy_from_slice(&crc.to_be_bytes());
+}
+
+fn crc_of(message: &[u8]) -> u32 {
+    let mut crc = flate2::Crc::new();
+    crc.update(&message[MAGIC_AT..]);
+    crc.sum()
 }
 
 #[cfg(test)]

@@ -13,6 +13,9 @@ use crate::ids::Offset;
 use crate::time::TimestampMs;
 use bytes::Bytes;
 
+/// The position of an lz4 frame's descriptor, after its magic number.
+const LZ4_FLAGS_AT: usize = 4;
+
 /// The records of a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OldRecords {
@@ -25,13 +28,13 @@ pub struct OldRecords {
 }
 
 /// One message, taken apart.
-struct Parts {
+pub(super) struct Parts {
     offset: i64,
-    magic: i8,
-    attributes: Attributes,
-    timestamp: TimestampMs,
-    key: Option<Bytes>,
-    value: Option<Bytes>,
+    pub(super) magic: i8,
+    pub(super) attributes: Attributes,
+    pub(super) timestamp: TimestampMs,
+    pub(super) key: Option<Bytes>,
+    pub(super) value: Option<Bytes>,
 }
 
 impl OldRecords {
@@ -43,14 +46,7 @@ impl OldRecords {
         if codec == Compression::None {
             return Ok(Self { codec, timestamps, records: vec![outer.into_record()] });
         }
-        let packed =
-            outer.value.as_deref().ok_or(wrong(0, "the compressed message contains no records"))?;
-        let unpacked = if codec == Compression::Lz4 && outer.magic == 0 {
-            decompress(codec, &with_right_checksum(packed), max_decompressed)?
-        } else {
-            decompress(codec, packed, max_decompressed)?
-        };
-        let mut rest = Bytes::from(unpacked);
+        let mut rest = outer.decompress(codec, max_decompressed)?;
         let mut records: Vec<Record> = Vec::new();
         while !rest.is_empty() {
             let index = records.len() as i32;
@@ -73,7 +69,7 @@ impl OldRecords {
 }
 
 impl Parts {
-    fn read(message: &Bytes) -> Result<Self, &'static str> {
+    pub(super) fn read(message: &Bytes) -> Result<Self, &'static str> {
         const SHORT: &str = "the message ends inside a field";
         let old = OldMessage::parse(message).ok_or(SHORT)?;
         let byte = |at: usize| message.get(at).copied().ok_or(SHORT);
@@ -102,27 +98,46 @@ impl Parts {
         Ok(Self { offset, magic: old.magic, attributes, timestamp, key, value })
     }
 
+    /// The messages inside a compressed one.
+    pub(super) fn decompress(&self, codec: Compression, limit: usize) -> Result<Bytes, BatchError> {
+        let packed =
+            self.value.as_deref().ok_or(wrong(0, "the compressed message contains no records"))?;
+
+        let unpacked = if codec == Compression::Lz4 && self.magic == 0 {
+            decompress(codec, &with_right_checksum(packed), limit)?
+        } else {
+            decompress(codec, packed, limit)?
+        };
+        Ok(unpacked.into())
+    }
+
     fn into_record(self) -> Record {
         let Self { offset, timestamp, key, value, .. } = self;
         Record { offset: Offset(offset), timestamp, key, value, headers: Vec::new() }
     }
 }
 
-fn wrong(index: i32, problem: &'static str) -> BatchError {
+pub(super) fn wrong(index: i32, problem: &'static str) -> BatchError {
     BatchError::Record { index, problem }
 }
 
 /// Brokers and clients that wrote format 0 took the checksum of an lz4 frame's descriptor from its
 /// magic number on (KAFKA-3160); readers of today refuse that.
 fn with_right_checksum(frame: &[u8]) -> Vec<u8> {
-    const FLAGS: usize = 4;
-    const HAS_SIZE: u8 = 1 << 3;
     let mut frame = frame.to_vec();
-    let size = if frame.get(FLAGS).is_some_and(|flags| flags & HAS_SIZE != 0) { 10 } else { 2 };
-    if frame.len() > FLAGS + size {
-        frame[FLAGS + size] = (xxh32_of_few(&frame[FLAGS..FLAGS + size]) >> 8) as u8;
-    }
+    set_lz4_checksum(&mut frame, LZ4_FLAGS_AT);
     frame
+}
+
+/// Sets the checksum of an lz4 frame's descriptor to that of the bytes from `start` on.
+pub(super) fn set_lz4_checksum(frame: &mut [u8], start: usize) {
+    const HAS_SIZE: u8 = 1 << 3;
+    let has_size = frame.get(LZ4_FLAGS_AT).is_some_and(|flags| flags & HAS_SIZE != 0);
+    let end = LZ4_FLAGS_AT + if has_size { 10 } else { 2 };
+
+    if frame.len() > end {
+        frame[end] = (xxh32_of_few(&frame[start..end]) >> 8) as u8;
+    }
 }
 
 /// XXH32 with seed 0 of fewer than 16 bytes.

@@ -139,7 +139,7 @@ macro_rules! messages {
         use $crate::ApiKey;
         use $crate::messages::declare::{body, structure};
 
-        #[cfg_attr(test, allow(dead_code, reason = "tests declare messages that are in no list"))]
+        #[allow(dead_code, reason = "old messages and those of tests are in no list")]
         pub(super) const KEY: ApiKey = ApiKey::$api;
 
         structure!($(#[$request_doc])* $request $request_fields);

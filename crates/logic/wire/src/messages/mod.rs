@@ -1,4 +1,5 @@
-//! Requests and responses that the codec lacks, or has in older versions only (ADR 16).
+//! Requests and responses that the codec lacks, or has in older versions only (ADR 16). `old.rs`
+//! has the versions that Kafka 4 removed.
 //!
 //! A file for each API declares them with `messages!`. They have the codec's traits, so the table,
 //! `RequestContext::reply` and calls to other brokers accept them like the codec's.
@@ -24,6 +25,7 @@
 mod checks;
 mod declare;
 mod field;
+pub mod old;
 mod reader;
 mod writer;
 

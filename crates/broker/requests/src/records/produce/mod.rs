@@ -9,8 +9,6 @@
 //! other. A transactional batch is appended once the partition is part of the transaction
 //! (`transaction.rs`). `deferred.rs` covers a new leader, `schema.validation` and back-pressure.
 //! A batch that directly follows one with a retriable error gets that error too (`refused.rs`).
-//! Versions 0-2 are advertised, since older librdkafka looks for them, but the dispatch responds to
-//! them with UNSUPPORTED_VERSION.
 //!
 //! ACLs: Write on each topic. Transactional records also require Write on the transactional id;
 //! without it, the whole request is refused.
@@ -60,10 +58,8 @@ use waiting::{Waiting, is_safe, wait};
 use crate::{Api, Outcome, Reply, RequestContext, States, failover};
 
 /// The row of the API table.
-pub const API: Api = Api::new::<ProduceRequest>(3, 13)
-    .advertised_from(0)
-    .changes(States::RECORDS)
-    .sees(States::TRANSACTIONS);
+pub const API: Api =
+    Api::new::<ProduceRequest>(3, 13).changes(States::RECORDS).sees(States::TRANSACTIONS);
 
 const LOG_START_SINCE: i16 = 5;
 const ZSTD_SINCE: i16 = 7;

@@ -234,6 +234,15 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
     for shortage in &facts.shortages {
         findings.warn(format!("node {id}: load"), shortage);
     }
+    if !facts.old_clients.is_empty() {
+        let detail = format!(
+            "these clients have sent request versions that Kafka 4 has removed: {}. Gofka \
+             translates them, but Fetch below version 4 has no headers, transactions or zstd. \
+             Upgrade the clients, or raise their Kafka version setting",
+            facts.old_clients.join(", ")
+        );
+        findings.warn(format!("node {id}: old clients"), detail);
+    }
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");

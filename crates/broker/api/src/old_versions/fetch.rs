@@ -1,0 +1,234 @@
+//! Fetch, versions 0-3: converts the batches of the response to messages of format 0 or 1.
+//!
+//! An old consumer advances only past messages. If a partition gives none, because its next
+//! offsets are markers or were compacted, the fetch is repeated behind that gap. So the consumer is
+//! not stuck, and waits for new records as it does at the end of a log.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use gofka_core::error::ErrorCode;
+use gofka_core::ids::Offset;
+use gofka_core::record::{BatchError, MessageSet, OldFetch, messages_from_batches};
+use gofka_node::wire::topic_name;
+use gofka_requests::{Outcome, Reply, UndecodableBody, decode};
+use gofka_wire::Part;
+use gofka_wire::messages::old::fetch::{
+    FetchRequest, FetchResponse, RequestPartition, ResponsePartition,
+};
+use gofka_wire::messages::{Body, Records};
+use kafka_protocol::messages::TopicName;
+use tokio::time::timeout;
+
+use super::call::Call;
+use super::workspace::{self, Workspace};
+
+const FORMAT_1_SINCE: i16 = 2;
+/// Once a response has this many bytes of messages, its other partitions get none.
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
+/// After this wait for memory, the response has only the messages so far, and the client retries.
+const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
+/// The messages of one partition wait this long for the gaps of others.
+const GAP_WAIT_MAX: Duration = Duration::from_secs(1);
+
+type Key = (TopicName, i32);
+
+/// Reads only in stage two, which does not run while the connection has many unsent responses.
+pub(super) fn handle(call: Call, body: Bytes) -> Result<Outcome, UndecodableBody> {
+    let request = decode(call.old_version, body)?;
+    Ok(Outcome::later(async move { respond(call, request).await.unwrap_or_else(Reply::close) }))
+}
+
+async fn respond(mut call: Call, request: FetchRequest) -> Option<Reply> {
+    let outcome = call.send_encoded(call.encode(&request).ok()?).await.ok()?;
+    let mut reply = outcome.into_reply().await;
+    let waits = reply.waits();
+    let mut permit = reply.take_permit().unwrap_or_else(|| call.context.reply_memory.permit());
+
+    let max_wait_ms = request.max_wait_ms;
+    let mut conversion = Conversion::new(request, Workspace::new(&mut permit, 0));
+    let (mut response, mut gaps) = conversion.convert(&call, reply).await?;
+
+    while !gaps.is_empty() {
+        let waited = call.context.broker.clock.monotonic().since(call.context.now.monotonic);
+        if conversion.message_bytes == 0 {
+            let waited_ms = i32::try_from(waited.as_millis()).unwrap_or(i32::MAX);
+            conversion.request.max_wait_ms = max_wait_ms.saturating_sub(waited_ms);
+        } else if waited > GAP_WAIT_MAX || !conversion.keep_only(&gaps) {
+            break;
+        }
+
+        let reply = call.send_further(call.encode(&conversion.request)).await;
+        let (further, further_gaps) = conversion.convert(&call, reply).await?;
+        merge(&mut response, further);
+        gaps = further_gaps;
+    }
+
+    let reply = Reply::parts(response.parts(call.old_version)).with_errors(conversion.errors);
+    permit.release_to(reply.len());
+    Some(reply.after(waits).with_permit(permit))
+}
+
+/// The partitions that had batches without messages, and whether records follow those.
+type Gaps = HashMap<Key, bool>;
+
+/// The conversion of the responses to one old request.
+struct Conversion<'a> {
+    /// Its offsets move past the gaps.
+    request: FetchRequest,
+    workspace: Workspace<'a>,
+    message_bytes: usize,
+    errors: Vec<ErrorCode>,
+}
+
+impl<'a> Conversion<'a> {
+    fn new(request: FetchRequest, workspace: Workspace<'a>) -> Self {
+        Self { request, workspace, message_bytes: 0, errors: Vec::new() }
+    }
+
+    /// Limits the request to the records behind `gaps`, and returns whether there are any.
+    fn keep_only(&mut self, gaps: &Gaps) -> bool {
+        for topic in &mut self.request.topics {
+            let has_more = |index| gaps.get(&(topic.topic.clone(), index)) == Some(&true);
+            topic.partitions.retain(|target| has_more(target.partition));
+        }
+        self.request.topics.retain(|topic| !topic.partitions.is_empty());
+        self.request.max_wait_ms = 0;
+
+        !self.request.topics.is_empty()
+    }
+
+    /// Decodes and converts a response of the handler.
+    async fn convert(&mut self, call: &Call, reply: Reply) -> Option<(FetchResponse, Gaps)> {
+        let reply_bytes = reply.len();
+        self.errors.extend(reply.errors());
+        if timeout(MEMORY_WAIT_MAX, self.workspace.reserve(reply_bytes)).await.is_err() {
+            // A throttled client gets the same response without partitions.
+            return Some(Default::default());
+        }
+        self.workspace.keep(reply_bytes);
+
+        let body = workspace::run(reply_bytes, || reply.into_body())?;
+        let mut response = decode(call.context.api_version, body).ok()?;
+        let gaps = self.convert_partitions(call, &mut response).await;
+        self.workspace.release(reply_bytes);
+        Some((response, gaps))
+    }
+
+    async fn convert_partitions(&mut self, call: &Call, response: &mut FetchResponse) -> Gaps {
+        let magic = i8::from(call.old_version >= FORMAT_1_SINCE);
+        let wanted = usize::try_from(self.request.max_bytes).unwrap_or(0);
+        let mut response_bytes_max = wanted.clamp(1, RESPONSE_BYTES_MAX);
+        let mut targets = targets_by_partition(&mut self.request);
+        let mut gaps = Gaps::new();
+
+        for topic in &mut response.responses {
+            // A slice would keep the unconverted records in memory.
+            topic.topic = topic_name(topic.topic.as_str());
+
+            for partition in &mut topic.partitions {
+                let records = take_records(partition);
+                let room = response_bytes_max.saturating_sub(self.message_bytes);
+                if records.is_empty() || room == 0 || self.workspace.is_spent() {
+                    continue;
+                }
+                let key = (topic.topic.clone(), partition.partition_index);
+                let Some(target) = targets.get_mut(&key) else { continue };
+
+                let max_bytes = usize::try_from(target.partition_max_bytes).unwrap_or(0).min(room);
+                let fetch = OldFetch { magic, from: Offset(target.fetch_offset), max_bytes };
+                let conversion = |limit| messages_from_batches(&records, fetch, limit);
+                let converted = self.workspace.convert(records.len(), conversion);
+                let Ok(converted) = timeout(MEMORY_WAIT_MAX, converted).await else {
+                    response_bytes_max = 0;
+                    continue;
+                };
+
+                match check(call, &topic.topic, converted) {
+                    Ok(set) if !set.bytes.is_empty() => {
+                        self.workspace.keep(set.bytes.len());
+                        self.message_bytes += set.bytes.len();
+                        partition.records = Some(Records(vec![Bytes::from(set.bytes).into()]));
+                    }
+                    Ok(set) if set.next_offset > fetch.from => {
+                        target.fetch_offset = set.next_offset.0;
+                        gaps.insert(key, set.next_offset.0 < partition.high_watermark);
+                    }
+                    Ok(_) => {}
+                    Err(code) => {
+                        partition.error_code = code.code();
+                        partition.high_watermark = -1;
+                        self.errors.push(code);
+                    }
+                }
+            }
+        }
+        gaps
+    }
+}
+
+fn targets_by_partition(request: &mut FetchRequest) -> HashMap<Key, &mut RequestPartition> {
+    let mut targets = HashMap::new();
+    for topic in &mut request.topics {
+        for target in &mut topic.partitions {
+            targets.insert((topic.topic.clone(), target.partition), target);
+        }
+    }
+    targets
+}
+
+/// Replaces the partitions of `response` that `further` has too.
+fn merge(response: &mut FetchResponse, further: FetchResponse) {
+    response.throttle_time_ms = response.throttle_time_ms.max(further.throttle_time_ms);
+
+    let mut newer = HashMap::new();
+    for topic in further.responses {
+        for partition in topic.partitions {
+            newer.insert((topic.topic.clone(), partition.partition_index), partition);
+        }
+    }
+
+    for topic in &mut response.responses {
+        for partition in &mut topic.partitions {
+            if let Some(newer) = newer.remove(&(topic.topic.clone(), partition.partition_index)) {
+                *partition = newer;
+            }
+        }
+    }
+}
+
+/// Leaves an empty field, because some clients refuse a null.
+fn take_records(partition: &mut ResponsePartition) -> Bytes {
+    let records = partition.records.replace(Records::default());
+    match records.and_then(|mut records| records.0.pop()) {
+        Some(Part::Bytes(bytes)) => bytes,
+        _ => Bytes::new(),
+    }
+}
+
+/// Logs why a partition cannot be converted, because old clients do not know all error codes.
+fn check(
+    call: &Call,
+    topic: &TopicName,
+    converted: Result<MessageSet, BatchError>,
+) -> Result<MessageSet, ErrorCode> {
+    let (code, reason) = match converted {
+        Ok(set) if set.bytes.is_empty() && set.is_before_zstd => {
+            (ErrorCode::UnsupportedCompressionType, "it is compressed with zstd".to_owned())
+        }
+        Ok(set) => return Ok(set),
+        Err(error @ BatchError::TooLarge { .. }) => (ErrorCode::MessageTooLarge, error.to_string()),
+        Err(error) => (ErrorCode::CorruptMessage, error.to_string()),
+    };
+
+    let context = &call.context;
+    let problem = format_args!(
+        "cannot convert a batch of topic {} for client {:?}, which reads only formats from before \
+         Kafka 0.11: {reason}. Upgrade the client, or set its Kafka version to 2.1 or later",
+        topic.as_str(),
+        context.client_shown(),
+    );
+    context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
+    Err(code)
+}

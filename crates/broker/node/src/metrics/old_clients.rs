@@ -1,0 +1,121 @@
+//! The clients that send request versions which Kafka 4 has removed (KIP-896).
+//!
+//! Written for each such request, and read by the metrics and by `gofka doctor`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use gofka_core::time::MonotonicMs;
+use gofka_wire::ApiKey;
+use parking_lot::Mutex;
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::registry::Registry;
+
+use super::series::Series;
+
+/// Further clients are counted without their ID.
+const SERIES_MAX: usize = 500;
+/// A further client replaces the one that has been quiet for longest.
+const CLIENTS_MAX: usize = 100;
+/// A client is reported for this long after its last old request.
+const PERIOD: Duration = Duration::from_secs(3_600);
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+struct Labels {
+    client_id: String,
+    api_key: String,
+    api_version: i16,
+}
+
+/// The old requests of all clients.
+#[derive(Debug)]
+pub struct OldClients {
+    requests: Series<Labels, Counter>,
+    /// By client ID.
+    recent: Mutex<BTreeMap<String, Client>>,
+}
+
+#[derive(Debug)]
+struct Client {
+    last_address: IpAddr,
+    last_request: MonotonicMs,
+    /// Names of APIs, with their versions.
+    requests: BTreeSet<(String, i16)>,
+}
+
+impl OldClients {
+    pub(super) fn register(registry: &mut Registry) -> Self {
+        let requests = Series::new(Counter::default as fn() -> Counter);
+        let help = "Requests in a version that Kafka 4 has removed, by client ID, API and version";
+        registry.register("old_requests", help, requests.clone());
+
+        Self { requests, recent: Mutex::default() }
+    }
+
+    /// Counts a request in an old version. The caller limits the length of the client ID.
+    pub fn note(
+        &self,
+        (client_id, address): (&str, IpAddr),
+        (api, api_version): (ApiKey, i16),
+        now: MonotonicMs,
+    ) {
+        let api_key = format!("{api:?}");
+        let labels = |client_id: &str| Labels {
+            client_id: client_id.to_owned(),
+            api_key: api_key.clone(),
+            api_version,
+        };
+        self.requests.with_at_most(SERIES_MAX, labels(client_id), || labels("")).inc();
+
+        let mut recent = self.recent.lock();
+        let mut requests = recent.remove(client_id).map(|known| known.requests).unwrap_or_default();
+        requests.insert((api_key, api_version));
+
+        if recent.len() >= CLIENTS_MAX
+            && let Some((quietest, _)) = recent.iter().min_by_key(|(_, known)| known.last_request)
+        {
+            let quietest = quietest.clone();
+            recent.remove(&quietest);
+        }
+        let client = Client { last_address: address, last_request: now, requests };
+        recent.insert(client_id.to_owned(), client);
+    }
+
+    /// Each client of the last hour, such as `"sarama" at 10.0.0.1 (Fetch 3, Produce 2)`.
+    pub fn describe(&self, now: MonotonicMs) -> Vec<String> {
+        let mut recent = self.recent.lock();
+        recent.retain(|_, client| now.since(client.last_request) <= PERIOD);
+
+        recent.iter().map(|(id, client)| client.describe(id)).collect()
+    }
+}
+
+impl Client {
+    fn describe(&self, id: &str) -> String {
+        let requests: Vec<String> =
+            self.requests.iter().map(|(api, version)| format!("{api} {version}")).collect();
+        format!("{id:?} at {} ({})", self.last_address, requests.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_most_recent_clients_are_reported_for_an_hour() {
+        let clients = OldClients::register(&mut Registry::default());
+        let address = IpAddr::from([10, 0, 0, 1]);
+        for number in 0..1_000 {
+            clients.note((&number.to_string(), address), (ApiKey::Fetch, 3), MonotonicMs(number));
+        }
+        clients.note(("999", address), (ApiKey::Produce, 2), MonotonicMs(2_000));
+
+        assert_eq!(clients.describe(MonotonicMs(2_000)).len(), CLIENTS_MAX);
+        let last = clients.describe(MonotonicMs(2_000).after(PERIOD));
+        assert_eq!(last, [r#""999" at 10.0.0.1 (Fetch 3, Produce 2)"#]);
+        assert_eq!(clients.requests.sum(Counter::get), 1_001);
+    }
+}
