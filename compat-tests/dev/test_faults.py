@@ -13,9 +13,9 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from conftest import LIMIT, rebalance_reasons, values
 from kafka import KafkaProducer
-from pytest_gofka import GofkaDevError
+from pytest_gofka import Broker, GofkaDevError
 
-PRODUCE, METADATA, API_VERSIONS, CONSUMER_GROUP_HEARTBEAT = 0, 3, 18, 68
+PRODUCE, FETCH, METADATA, API_VERSIONS, CONSUMER_GROUP_HEARTBEAT = 0, 1, 3, 18, 68
 # Version 1 of Metadata, for no topics.
 NO_TOPICS = (METADATA, 1, struct.pack(">i", 0))
 
@@ -216,6 +216,19 @@ def test_production_is_imitated(gofka_broker):
     assert Connection(address).send(METADATA, 11, b"\0\1\0\0\0").receive() is not None
     topic = Producer(gofka_broker.client_config).list_topics("missing").topics["missing"]
     assert topic.error.code() == KafkaError.UNKNOWN_TOPIC_OR_PART
+
+
+@pytest.mark.parametrize(("release", "is_served"), [(None, True), ("3.9", True), ("4.0", False)])
+def test_only_kafka_4_refuses_old_versions(release, is_served):
+    with Broker(kafka_version=release) as broker:
+        address = broker.bootstrap_servers
+        body = Connection(address).send(API_VERSIONS, 0).receive()[10:]
+        lowest = {key: lowest for key, lowest, _ in struct.iter_unpack(">hhh", body)}
+        assert (lowest[PRODUCE], lowest[FETCH]) == (0, 0 if is_served else 4)
+
+        # Version 0, without topics.
+        response = Connection(address).send(FETCH, 0, struct.pack(">4i", -1, 0, 0, 0)).receive()
+        assert (response is not None) == is_served
 
 
 def test_rules_for_the_registry_say_whether_a_schema_was_registered(gofka_broker):

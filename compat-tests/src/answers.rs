@@ -158,13 +158,14 @@ fn unpaired(kafka: &CaseResults, gofka: &CaseResults) -> Vec<Complaint> {
 }
 
 /// Announced APIs and versions that no case asks, of those that matter: `matters` is told an API's
-/// key.
+/// key. The cases that are compared with Kafka 3.9 count too.
 pub fn unasked(gofka: &Broker, lines: &CaseResults, matters: impl Fn(i16) -> bool) -> Vec<String> {
-    let asked: BTreeSet<(i16, i16)> = lines.values().map(|l| (l.api, l.version)).collect();
+    let old = of_kafka(kafka_baseline::OLD_REQUESTS, None);
+    let lines = lines.values().chain(old.values());
+    let asked: BTreeSet<(i16, i16)> = lines.map(|line| (line.api, line.version)).collect();
+
     let mut found = Vec::new();
     for (key, lowest, highest) in wire::announced(gofka.address()).expect("it answers") {
-        // Announced for older clients, and refused.
-        let lowest = if key == 0 { 3 } else { lowest };
         for version in lowest..=highest {
             if matters(key) && !asked.contains(&(key, version)) {
                 found.push(format!("no case asks API {key} at version {version}"));

@@ -65,6 +65,7 @@ pub struct Broker {
     /// What a Gofka runs instead of the binary under test.
     program: Option<PathBuf>,
     jvm: &'static [&'static str],
+    kafka_release: Release,
     /// The file that it sees as `/etc/hosts`.
     hosts_file: Option<PathBuf>,
     /// The directories of the cgroups that its process joins.
@@ -93,11 +94,35 @@ impl Broker {
         members: &[NodeAddress],
         id: usize,
     ) -> Self {
+        let broker = Self::unformatted(kind, settings, members, id);
+        if kind == Kind::Kafka {
+            broker.format_kafka();
+        }
+        broker
+    }
+
+    /// Starts a fresh broker of Kafka 3.9, without ZooKeeper.
+    pub fn start_kafka_3(settings: &[(&str, &str)]) -> Self {
+        let mut broker =
+            Self::unformatted(Kind::Kafka, settings, &[NodeAddress::on_loopback(0)], 0);
+        broker.kafka_release = Release::V3_9Broker;
+
+        broker.format_kafka();
+        broker.resume();
+        broker
+    }
+
+    fn unformatted(
+        kind: Kind,
+        settings: &[(&str, &str)],
+        members: &[NodeAddress],
+        id: usize,
+    ) -> Self {
         let dir = tempfile::Builder::new().prefix("compat-").tempdir().expect("a temporary folder");
         let settings = settings.iter().map(|(k, v)| ((*k).into(), (*v).into())).collect();
         let (node_address, members) = (members[id].clone(), members.to_vec());
         let (program, jvm, is_wiped, process) = (None, SMALL_JVM, false, None);
-        let broker = Self {
+        Self {
             kind,
             dir,
             node_address,
@@ -106,15 +131,12 @@ impl Broker {
             variables: Vec::new(),
             program,
             jvm,
+            kafka_release: Release::Newest,
             hosts_file: None,
             cgroups: Vec::new(),
             is_wiped,
             process,
-        };
-        if kind == Kind::Kafka {
-            broker.format_kafka();
         }
-        broker
     }
 
     /// Runs Kafka in a JVM with these flags instead of a small one.
@@ -245,7 +267,7 @@ impl Broker {
         assert!(self.process.is_none(), "the broker is already running");
         let log = log_file(&self.output_path()).expect("an output file");
         let mut command = match self.kind {
-            Kind::Kafka => java_command(self.jvm, Release::Newest, "kafka.Kafka"),
+            Kind::Kafka => java_command(self.jvm, self.kafka_release, "kafka.Kafka"),
             Kind::Gofka => self.gofka_command(),
         };
         if self.kind == Kind::Kafka {
@@ -370,7 +392,7 @@ impl Broker {
             text.extend([name, "=", value, "\n"]);
         }
         fs::write(self.properties_path(), text).expect("the folder takes files");
-        kafka::format(&self.properties_path(), &self.members);
+        kafka::format(self.kafka_release, &self.properties_path(), &self.members);
     }
 }
 

@@ -17,6 +17,9 @@ use crate::paths;
 use crate::process::passes;
 use crate::setup::Release;
 
+/// The name of Kafka 3.9's responses to the request versions that Kafka 4 has removed.
+pub const OLD_REQUESTS: &str = "old_requests";
+
 fn path(name: &str, extension: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka_baseline");
     folder.join(format!("{name}.{extension}"))
@@ -89,7 +92,8 @@ fn made_from(name: &str) -> String {
     let clients = paths::clients();
     let mut files = paths::files(&clients.join("go/requests"), "go").expect("a folder");
     files.push(clients.join(format!("../tests/protocol/{name}.rs")));
-    files.push(Release::Newest.manifest());
+    let release = if name == OLD_REQUESTS { Release::V3_9Broker } else { Release::Newest };
+    files.push(release.manifest());
     checksum(&files)
 }
 

@@ -4,12 +4,14 @@
 //! Gofka words its error messages in its own way everywhere. Each other difference has an entry in
 //! this list, and each entry must match a difference in every version that it names: an entry that
 //! matches nothing fails the test, so that no entry outlives its reason. In `tests/protocol`,
-//! `requests.rs` reads the list, and `rights.rs` that of `rights`.
+//! `requests.rs` reads the list, and `rights.rs` and `old_requests.rs` those of the same names.
 
+mod old_requests;
 mod rights;
 
 use std::ops::RangeInclusive;
 
+pub use old_requests::KNOWN_IN_OLD_REQUESTS;
 pub use rights::KNOWN_RIGHTS;
 
 /// One intended difference between the responses of Gofka and of Apache Kafka.

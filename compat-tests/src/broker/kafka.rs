@@ -3,8 +3,9 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use super::kafka_command;
+use super::kafka_command_of;
 use super::node_address::NodeAddress;
+use crate::setup::Release;
 
 /// Kafka requires a base64 id for its format step; any will do for a cluster of its own.
 const CLUSTER_ID: &str = "4L6g3nShT-eMCtK--X86sw";
@@ -43,12 +44,14 @@ pub(super) fn properties(node: &NodeAddress, members: &[NodeAddress], data_dir: 
 }
 
 /// Prepares the data directory that `properties` names.
-pub(super) fn format(properties: &Path, members: &[NodeAddress]) {
-    let mut command = kafka_command("kafka.tools.StorageTool");
+pub(super) fn format(release: Release, properties: &Path, members: &[NodeAddress]) {
+    let mut command = kafka_command_of(release, "kafka.tools.StorageTool");
     command.args(["format", "-t", CLUSTER_ID, "-c"]).arg(properties);
     // Relative paths must mean the same as for the broker.
     command.current_dir(properties.parent().expect("the broker's directory"));
-    if members.len() == 1 {
+    if members.len() == 1 && release != Release::Newest {
+        command.arg("--standalone");
+    } else if members.len() == 1 {
         // There the feature only changes where min.insync.replicas is said to come from.
         command.args(["--standalone", "--feature", "eligible.leader.replicas.version=0"]);
     }

@@ -16,10 +16,15 @@ pub enum Release {
     V4_3,
     /// The last Java client of Kafka 3, which many programs still bring.
     V3_9,
+    /// The last broker that serves the request versions of old clients.
+    V3_9Broker,
+    /// A Java client that needs such versions.
+    V0_11,
 }
 
 impl Release {
-    const ALL: [Self; 3] = [Self::Newest, Self::V4_3, Self::V3_9];
+    /// The others are installed only by the tests that need them.
+    const USUAL: [Self; 3] = [Self::Newest, Self::V4_3, Self::V3_9];
 
     /// The directory of its jars.
     pub fn jars(self) -> PathBuf {
@@ -27,6 +32,8 @@ impl Release {
             Self::Newest => "apache-kafka",
             Self::V4_3 => "apache-kafka-4.3",
             Self::V3_9 => "apache-kafka-3.9",
+            Self::V3_9Broker => "apache-kafka-3.9-broker",
+            Self::V0_11 => "apache-kafka-0.11",
         })
     }
 
@@ -35,15 +42,21 @@ impl Release {
             Self::Newest => "pom.xml",
             Self::V4_3 => "4.3/pom.xml",
             Self::V3_9 => "3.9/pom.xml",
+            Self::V3_9Broker => "3.9-broker/pom.xml",
+            Self::V0_11 => "0.11/pom.xml",
         };
         paths::clients().join("apache-kafka").join(file)
+    }
+
+    pub(super) fn install(self) -> Result<(), SetupError> {
+        let (manifest, jars) = (self.manifest(), self.jars());
+        once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))
     }
 }
 
 pub(super) fn install() -> Result<(), SetupError> {
-    for release in Release::ALL {
-        let (manifest, jars) = (release.manifest(), release.jars());
-        once(&jars, std::slice::from_ref(&manifest), || fetch(&manifest, &jars))?;
+    for release in Release::USUAL {
+        release.install()?;
     }
     archive_classes()
 }

@@ -18,6 +18,7 @@ mod kcat;
 mod linters;
 mod logins;
 mod node;
+pub mod old_clients;
 mod prometheus;
 mod python;
 mod python_package;
@@ -172,6 +173,10 @@ pub enum Tool {
     Connect,
     /// The oldest Kafka broker that a mirror supports.
     OldestKafka,
+    /// The broker of Kafka 3.9.
+    Kafka3,
+    /// Clients in five languages that send request versions which Kafka 4 has removed.
+    OldClients,
     /// franz-go's tests, compiled.
     SuiteFranz,
     /// The tests of rust-rdkafka and rskafka, compiled.
@@ -189,8 +194,9 @@ impl Tool {
         [Self::Kafka, Self::Python, Self::Kcat, Self::Java, Self::Go, Self::Node, Self::Rust];
 
     /// What the other tests of the CI tier need below the target directory.
-    pub const OTHERS: [Self; 8] = [
+    pub const OTHERS: [Self; 9] = [
         Self::OldKafkaPython,
+        Self::OldClients,
         Self::Prometheus,
         Self::Linters,
         Self::PythonPackage,
@@ -255,6 +261,8 @@ impl Tool {
             Self::StreamsSmokeTest => kafka::install_streams_smoke_test(),
             Self::Connect => connect::install(),
             Self::OldestKafka => kafka::install_oldest(),
+            Self::Kafka3 => Release::V3_9Broker.install(),
+            Self::OldClients => old_clients::install(),
             Self::SuiteFranz => suites::install_franz(),
             Self::SuitesRust => suites::install_rust(),
             Self::SuiteNode => suites::install_node(),

@@ -10,6 +10,7 @@ mod examples;
 mod group_migration;
 mod http;
 mod mirror;
+mod old_clients;
 mod pytest;
 mod python_package;
 mod queues;

@@ -2,6 +2,9 @@
 
 mod hostile;
 mod hostile_answers;
+mod large_requests;
+mod old_requests;
+mod old_versions;
 mod requests;
 mod rights;
 mod settings;

@@ -14,6 +14,7 @@ pub(crate) fn record() -> Result<(), String> {
         ("clients", "consumer_groups::", "2"),
         ("clients", "queues::", "2"),
         ("clients", "restarts::", "1"),
+        // This name includes `old_requests::`.
         ("protocol", "requests::", "1"),
         ("protocol", "rights::", "1"),
         ("protocol", "settings::", "1"),

@@ -29,6 +29,7 @@ const CI: &[&str] = &[
     "gofka_groups share::tests::many_waiting::waiting_records_between_",
     "gofka_groups share::tests::random::no_record_is_lost_",
     "gofka_config kafka_tests::settings_match_kafkas_",
+    "gofka_listeners net::hostile_tests::every_array_",
     "gofka_storage damage::tests::every_file::a",
     "gofka_storage tests::flipped::a_flipped_bit_",
     "gofka_storage tests::holes::no_bit_of_any_batchs_offset_",

@@ -123,6 +123,9 @@ func oldMessage(magic int8) []byte {
 
 // batches describes record batches as they came in a fetch.
 func (s *seen) batches(raw []byte) any {
+	if len(raw) > magicAt && raw[magicAt] < 2 {
+		return describeMessages(raw)
+	}
 	out := []any{}
 	for len(raw) > 0 {
 		// What a limit has cut off at the end is no batch, and no client takes it for one.

@@ -1,7 +1,8 @@
 // Sends raw requests to one broker and prints what it answered, one JSON line for each case and
 // version. The codec is franz-go's kmsg, so that neither broker judges itself. The cases run for
 // every version that the broker at --table announces; the test that starts this program compares
-// the lines of two brokers. With --rights, every user of a broker with ACLs asks.
+// the lines of two brokers. With --rights, every user of a broker with ACLs asks. With --old, the
+// cases are those of old.go.
 package main
 
 import (
@@ -59,18 +60,23 @@ func must(err error) {
 	}
 }
 
-// announced asks a broker which versions it serves.
+// announced asks a broker which of Kafka 4's versions it serves.
 func announced(bootstrap string) map[int16]span {
+	table := withOldVersions(bootstrap)
+	for key, served := range table {
+		table[key] = span{max(served.lowest, lowestOfKafka4[kmsg.Key(key)]), served.highest}
+	}
+	return table
+}
+
+// withOldVersions asks a broker for all versions that it serves.
+func withOldVersions(bootstrap string) map[int16]span {
 	c := dial(bootstrap)
 	defer c.Close()
 	resp := c.ask(kmsg.NewPtrApiVersionsRequest()).(*kmsg.ApiVersionsResponse)
 	table := map[int16]span{}
 	for _, api := range resp.ApiKeys {
 		table[api.ApiKey] = span{api.MinVersion, api.MaxVersion}
-	}
-	// Lower versions of Produce are announced and refused.
-	if produce, found := table[0]; found {
-		table[0] = span{max(produce.lowest, 3), produce.highest}
 	}
 	return table
 }
@@ -111,6 +117,7 @@ func main() {
 	slow := flag.Int64("slow", 1<<40, "name cases that take longer, in milliseconds")
 	logins := flag.String("rights", "", "where users log in: each of them asks everything")
 	open := flag.Bool("open", false, "users of --rights may do what no ACL is about")
+	old := flag.Bool("old", false, "ask only for the versions that Kafka 4 has removed")
 	names := flag.Bool("users", false, "print the names of the users of --rights, and end")
 	flag.Parse()
 	if *names {
@@ -120,6 +127,10 @@ func main() {
 		return
 	}
 	w := &world{bootstrap: *bootstrap, table: announced(*table), restricted: *restricted, logins: *logins}
+	if *old {
+		// Kafka 3.9 lacks the highest versions of the other broker.
+		w.table = announced(*bootstrap)
+	}
 	w.warm()
 	if *logins != "" {
 		askByUsers(w, *open, *only, *workers)
@@ -128,15 +139,19 @@ func main() {
 	chosen := func(cases []testCase) []testCase {
 		return filter(cases, func(c testCase) bool { return strings.Contains(c.name, *only) })
 	}
+	if *old {
+		w.askAll(chosen(oldCases), removed(withOldVersions(*table)), *workers, *slow)
+		return
+	}
 	// First of all: Gofka lowers no level while there are groups that need it.
 	if off := chosen(featureOffCases); !*restricted && len(off) > 0 {
-		w.withoutGroupFeatures(func() { w.askAll(off, *workers, *slow) })
+		w.withoutGroupFeatures(func() { w.askAll(off, w.table, *workers, *slow) })
 	}
-	w.askAll(chosen(allCases(*restricted)), *workers, *slow)
+	w.askAll(chosen(allCases(*restricted)), w.table, *workers, *slow)
 }
 
 // askAll prints what cases come to, and names those that take more than slow milliseconds.
-func (w *world) askAll(cases []testCase, workers int, slow int64) {
+func (w *world) askAll(cases []testCase, versions map[int16]span, workers int, slow int64) {
 	type job struct {
 		c       testCase
 		version int16
@@ -159,7 +174,7 @@ func (w *world) askAll(cases []testCase, workers int, slow int64) {
 		})
 	}
 	for _, c := range cases {
-		for _, version := range c.versions(w.table) {
+		for _, version := range c.versions(versions) {
 			jobs <- job{c, version}
 		}
 	}

@@ -34,7 +34,7 @@ func (r *run) served(label string, resp kmsg.Response) {
 	answered.ApiKeys = nil
 	plain := r.seen.plain(answered)
 	for _, row := range own {
-		plain[kmsg.NameForKey(row.ApiKey)] = []int16{row.MinVersion, row.MaxVersion}
+		plain[kmsg.NameForKey(row.ApiKey)] = []int16{max(row.MinVersion, lowestOfKafka4[kmsg.Key(row.ApiKey)]), row.MaxVersion}
 	}
 	r.note(label, plain)
 }
@@ -132,8 +132,8 @@ func versionsOutOfRange(r *run) {
 		}
 		req := kmsg.RequestForKey(key)
 		for _, version := range []int16{served.lowest - 1, -1, 99} {
-			if key == 0 && version == 2 {
-				// Announced for older clients, and refused.
+			if 0 <= version && version < lowestOfKafka4[kmsg.Key(key)] {
+				// The cases of old.go ask for these.
 				continue
 			}
 			req.SetVersion(max(version, 0))

@@ -130,8 +130,8 @@ final class ToolCluster {
             String name = end < 0 ? line : line.substring(0, end);
             if (SERVED.contains(name) || !line.contains("usable")
                     && !line.contains("UNSUPPORTED")) {
-                // The last API has no comma, and it is not the same one.
-                seen.add(line.replaceAll(",$", ""));
+                // The last API has no comma, and it is not the same one. Gofka has older versions.
+                seen.add(line.replaceAll(",$", "").replaceAll("\\): \\d+ to ", "): up to "));
             }
         }
         return seen;
