@@ -10,6 +10,7 @@ mod conda;
 mod connect;
 mod docker_guest;
 mod examples;
+pub mod frameworks;
 mod go;
 mod http_peers;
 mod java;
@@ -173,6 +174,14 @@ pub enum Tool {
     Connect,
     /// The oldest Kafka broker that a mirror supports.
     OldestKafka,
+    /// A Flink job.
+    Flink,
+    /// A query of Spark's Structured Streaming.
+    Spark,
+    /// A Spring Boot application.
+    Spring,
+    /// Quix Streams and Faust.
+    PythonFrameworks,
     /// The broker of Kafka 3.9.
     Kafka3,
     /// Clients in five languages that send request versions which Kafka 4 has removed.
@@ -261,6 +270,10 @@ impl Tool {
             Self::StreamsSmokeTest => kafka::install_streams_smoke_test(),
             Self::Connect => connect::install(),
             Self::OldestKafka => kafka::install_oldest(),
+            Self::Flink => frameworks::install_java("flink"),
+            Self::Spark => frameworks::install_java("spark"),
+            Self::Spring => frameworks::install_java("spring"),
+            Self::PythonFrameworks => frameworks::install_python(),
             Self::Kafka3 => Release::V3_9Broker.install(),
             Self::OldClients => old_clients::install(),
             Self::SuiteFranz => suites::install_franz(),

@@ -7,6 +7,7 @@ mod cut_over;
 mod dev;
 mod end_to_end;
 mod examples;
+mod frameworks;
 mod group_migration;
 mod http;
 mod mirror;

@@ -46,7 +46,7 @@ enum Broker {
 
 /// The selections of the gate, in the order in which they start. Those that often wait come first,
 /// because they run beside the fault runs.
-pub(super) const GATE: [Selection; 15] = [
+pub(super) const GATE: [Selection; 17] = [
     OLD_DATA,
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
@@ -59,13 +59,15 @@ pub(super) const GATE: [Selection; 15] = [
     KAFKA_TOOLS,
     KEYCLOAK,
     CONNECT,
+    FLINK,
+    SPRING,
     STREAMS,
     SUITES,
     DOCKER,
 ];
 
 /// The selections of the search, each with an estimate of its minutes.
-pub(super) const SEARCH: [(Selection, u64); 9] = [
+pub(super) const SEARCH: [(Selection, u64); 11] = [
     (SOAK, 122),
     (CHAOS, 25),
     (ROLLBACKS, 10),
@@ -75,6 +77,8 @@ pub(super) const SEARCH: [(Selection, u64); 9] = [
     (SECURED, 12),
     (LOGINS, 8),
     (JEMALLOC, 5),
+    (SPARK, 3),
+    (PYTHON_FRAMEWORKS, 2),
 ];
 
 pub(super) fn of_all_parts() -> impl Iterator<Item = Selection> {
@@ -94,6 +98,11 @@ const JEMALLOC: Selection = Selection {
 pub(crate) const SUITES: Selection = Selection::new("suites", &["clients suites::"]);
 pub(crate) const STREAMS: Selection = Selection::new("streams", &["clients streams_smoke::"]);
 const CONNECT: Selection = Selection::new("connect", &["clients connect::"]);
+const FLINK: Selection = Selection::new("flink", &["clients frameworks::flink_"]);
+const SPRING: Selection = Selection::new("spring", &["clients frameworks::spring_"]);
+const SPARK: Selection = Selection::new("spark", &["clients frameworks::spark_"]);
+const PYTHON_FRAMEWORKS: Selection =
+    Selection::new("python-frameworks", &["clients frameworks::python_"]);
 /// It runs for two hours.
 const SOAK: Selection =
     Selection { limit: LIMIT.saturating_mul(3), ..Selection::new("soak", &["clients soak::"]) };

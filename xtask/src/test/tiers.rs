@@ -46,6 +46,7 @@ const CI: &[&str] = &[
 const FULL: &[&str] = &[
     "clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_",
     "clients connect::",
+    "clients frameworks::",
     "clients http::peers_",
     "clients mirror::from_",
     "clients python_package::the_wheel_works_with_the_oldest_",
