@@ -33,7 +33,7 @@ const LABELS: &str = "\
 |---|---|
 | `api_key` | The name of a Kafka API, such as `Produce`, or `unknown`. |
 | `api_version` | The version of the request, or -1 if the API or the version is out of range. |
-| `client_id`, `client_instance_id` | The client, as it identifies itself, or empty beyond a limit. |
+| `client_id`, `client_instance_id` | The client, as it identifies itself. |
 | `dir` | The path of a log directory or of the metadata directory. |
 | `error_code` | The name of a Kafka error, such as `NOT_LEADER_OR_FOLLOWER`. |
 | `first_offset`, `last_offset` | The first and the last damaged offset of a replica. |
