@@ -27,6 +27,7 @@ struct OldClient(TcpStream);
 struct Fetched {
     throttle_time_ms: i32,
     error: i16,
+    high_watermark: i64,
     messages: Vec<u8>,
 }
 
@@ -79,12 +80,17 @@ impl OldClient {
         let mut response = self.receive();
         let throttle_time_ms = response.i32();
         if response.i32() == 0 {
-            return Fetched { throttle_time_ms, error: NONE, messages: Vec::new() };
+            return Fetched {
+                throttle_time_ms,
+                error: NONE,
+                high_watermark: -1,
+                messages: Vec::new(),
+            };
         }
 
-        let (_, _, _, error, _) =
+        let (_, _, _, error, high_watermark) =
             (response.text(), response.i32(), response.i32(), response.i16(), response.i64());
-        Fetched { throttle_time_ms, error, messages: response.bytes() }
+        Fetched { throttle_time_ms, error, high_watermark, messages: response.bytes() }
     }
 
     fn fetch(&mut self, offset: i64) -> Fetched {
@@ -117,14 +123,21 @@ fn create(broker: &Broker, partitions: i32, settings: &[(&str, &str)]) -> raw::C
     client
 }
 
-#[test]
-fn a_fetch_at_the_last_marker_waits_for_the_next_record() {
-    let broker = Broker::start(Kind::Gofka, &[]);
-    let mut current = create(&broker, 1, &[]);
+/// Partition 0 gets a record and its marker.
+fn create_with_transaction(broker: &Broker, partitions: i32) -> raw::Client {
+    let mut current = create(broker, partitions, &[]);
     let mut producer = Producer::new(&mut current, Some("current"));
     producer.send(&mut current, "t", batch::of(&[(None, Some(b"first"))], batch::now_ms()));
     producer.end(&mut current, true);
+
     assert!(eventually(HANG, || current.offset("t", 0, -1) == 2));
+    current
+}
+
+#[test]
+fn a_fetch_at_the_last_marker_waits_for_the_next_record() {
+    let broker = Broker::start(Kind::Gofka, &[]);
+    let mut current = create_with_transaction(&broker, 1);
 
     let mut old = OldClient::connect(&broker);
     old.begin_fetch(1, 600_000);
@@ -140,13 +153,19 @@ fn a_fetch_at_the_last_marker_waits_for_the_next_record() {
 }
 
 #[test]
+fn a_consumer_before_the_last_marker_is_at_the_end() {
+    let broker = Broker::start(Kind::Gofka, &[]);
+    create_with_transaction(&broker, 1);
+
+    let fetched = OldClient::connect(&broker).fetch(1);
+
+    assert_eq!((fetched.error, fetched.high_watermark, fetched.messages.len()), (NONE, 1, 0));
+}
+
+#[test]
 fn a_partition_passes_a_marker_while_another_has_records() {
     let broker = Broker::start(Kind::Gofka, &[]);
-    let mut current = create(&broker, 2, &[]);
-    let mut producer = Producer::new(&mut current, Some("current"));
-    producer.send(&mut current, "t", batch::of(&[(None, Some(b"first"))], batch::now_ms()));
-    producer.end(&mut current, true);
-    assert!(eventually(HANG, || current.offset("t", 0, -1) == 2));
+    let mut current = create_with_transaction(&broker, 2);
     for partition in [0, 1] {
         assert_eq!(current.send("t", partition, &[&[b'x'; 1_000]]).0, NONE);
     }
@@ -191,6 +210,7 @@ fn schemas_are_validated_after_the_conversion() {
 
     assert_eq!(old.produce(1, &message(0, &framed(2))).0, [INVALID_RECORD]);
     assert_eq!(old.produce(1, &message(0, &framed(1))).0, [NONE]);
+    assert!(eventually(HANG, || broker.output().contains("needs a registered schema")));
 }
 
 #[test]
@@ -240,6 +260,7 @@ fn the_doctor_names_old_clients_and_the_log_refused_ones() {
 
     old.send(8, 0, Body::default().text("group").i32(0));
     assert!(read_response(&mut old.0).is_err());
-    let line = r#"OffsetCommit version 0 is not supported (client ID "ancient")"#;
+    let line = r#"raise its Kafka version setting (client ID "ancient")"#;
     assert!(eventually(HANG, || broker.output().contains(line)), "{}", broker.output());
+    assert!(doctor().contains("(Fetch 2, OffsetCommit 0 refused, Produce 1)"));
 }

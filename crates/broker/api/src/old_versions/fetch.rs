@@ -5,6 +5,7 @@
 //! not stuck, and waits for new records as it does at the end of a log.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -31,6 +32,9 @@ const RESPONSE_BYTES_MAX: usize = 16 << 20;
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The messages of one partition wait this long for the gaps of others.
 const GAP_WAIT_MAX: Duration = Duration::from_secs(1);
+
+/// Some clients repeat a fetch at once after an error that they do not know.
+const ERROR_DELAY_MAX: Duration = Duration::from_millis(500);
 
 type Key = (TopicName, i32);
 
@@ -64,6 +68,12 @@ async fn respond(mut call: Call, request: FetchRequest) -> Option<Reply> {
         merge(&mut response, further);
         gaps = further_gaps;
     }
+    conversion.hide_last_gaps(&mut response);
+
+    if conversion.has_failed && conversion.message_bytes == 0 {
+        let max_wait = Duration::from_millis(max_wait_ms.try_into().unwrap_or(0));
+        tokio::time::sleep(max_wait.min(ERROR_DELAY_MAX)).await;
+    }
 
     let reply = Reply::parts(response.parts(call.old_version)).with_errors(conversion.errors);
     permit.release_to(reply.len());
@@ -79,12 +89,38 @@ struct Conversion<'a> {
     request: FetchRequest,
     workspace: Workspace<'a>,
     message_bytes: usize,
+    /// The offsets that each partition has passed without a message.
+    passed: HashMap<Key, Range<i64>>,
     errors: Vec<ErrorCode>,
+    /// Whether a partition could not be converted.
+    has_failed: bool,
 }
 
 impl<'a> Conversion<'a> {
     fn new(request: FetchRequest, workspace: Workspace<'a>) -> Self {
-        Self { request, workspace, message_bytes: 0, errors: Vec::new() }
+        Self {
+            request,
+            workspace,
+            message_bytes: 0,
+            passed: HashMap::new(),
+            errors: Vec::new(),
+            has_failed: false,
+        }
+    }
+
+    /// Lets a partition end before its last gap, because a consumer recognizes the end by its own
+    /// offset, which cannot pass that gap.
+    fn hide_last_gaps(&self, response: &mut FetchResponse) {
+        for topic in &mut response.responses {
+            for partition in &mut topic.partitions {
+                let key = (topic.topic.clone(), partition.partition_index);
+                if let Some(gap) = self.passed.get(&key)
+                    && gap.end == partition.high_watermark
+                {
+                    partition.high_watermark = gap.start;
+                }
+            }
+        }
     }
 
     /// Limits the request to the records behind `gaps`, and returns whether there are any.
@@ -153,6 +189,8 @@ impl<'a> Conversion<'a> {
                     }
                     Ok(set) if set.next_offset > fetch.from => {
                         target.fetch_offset = set.next_offset.0;
+                        let passed = self.passed.entry(key.clone()).or_insert(fetch.from.0..0);
+                        passed.end = set.next_offset.0;
                         gaps.insert(key, set.next_offset.0 < partition.high_watermark);
                     }
                     Ok(_) => {}
@@ -160,6 +198,7 @@ impl<'a> Conversion<'a> {
                         partition.error_code = code.code();
                         partition.high_watermark = -1;
                         self.errors.push(code);
+                        self.has_failed = true;
                     }
                 }
             }

@@ -54,7 +54,7 @@ pub fn handle<'a>(
 ) -> BoxFuture<'a, Result<Outcome, UndecodableBody>> {
     let client = (context.client_shown(), context.peer().ip());
     let request = (context.api_key, context.api_version);
-    context.broker.metrics.old_clients.note(client, request, context.now.monotonic);
+    context.broker.metrics.old_clients.note_served(client, request, context.now.monotonic);
 
     let call = Call::new(entry, context);
     match context.api_key {

@@ -4,6 +4,7 @@
 //! batch, after its other checks, and the response then gets the conversion's error.
 
 use std::collections::HashMap;
+use std::fmt::Display;
 
 use bytes::Bytes;
 use gofka_auth::authorizer::{Operation, ResourceType};
@@ -16,6 +17,10 @@ use kafka_protocol::messages::TopicName;
 
 use super::call::Call;
 use super::workspace::{self, Workspace};
+
+/// Old clients report this error as an unknown one.
+const INVALID_RECORD_HINT: &str = "a record is invalid. A compacted topic needs keys, and one \
+                                   with schema.validation needs a registered schema";
 
 /// The errors of conversions, by topic and partition.
 type Errors = HashMap<(TopicName, i32), ErrorCode>;
@@ -34,7 +39,8 @@ pub(super) async fn handle(
     let encoded = workspace::run(encoded_bytes, || call.encode(&request));
     drop(request);
 
-    let translation = call.translation(move |response| set_errors(response, &errors));
+    let context = call.context.clone();
+    let translation = call.translation(move |response| set_errors(&context, response, &errors));
     call.exchange(encoded, translation).await
 }
 
@@ -83,7 +89,7 @@ async fn convert(
 }
 
 /// These versions have no field for the reason.
-fn warn(context: &RequestContext, topic: &TopicName, error: &BatchError) {
+fn warn(context: &RequestContext, topic: &TopicName, error: &dyn Display) {
     let problem = format_args!(
         "refused messages of client {:?} for topic {:?}, which are in a format from before Kafka \
          0.11: {error}",
@@ -93,13 +99,16 @@ fn warn(context: &RequestContext, topic: &TopicName, error: &BatchError) {
     context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
 }
 
-fn set_errors(response: &mut ProduceResponse, errors: &Errors) {
+fn set_errors(context: &RequestContext, response: &mut ProduceResponse, errors: &Errors) {
     for topic in &mut response.responses {
         for partition in &mut topic.partition_responses {
-            if partition.error_code == ErrorCode::InvalidRecord.code()
-                && let Some(error) = errors.get(&(topic.name.clone(), partition.index))
-            {
-                partition.error_code = error.code();
+            if partition.error_code != ErrorCode::InvalidRecord.code() {
+                continue;
+            }
+
+            match errors.get(&(topic.name.clone(), partition.index)) {
+                Some(error) => partition.error_code = error.code(),
+                None => warn(context, &topic.name, &INVALID_RECORD_HINT),
             }
         }
     }

@@ -13,7 +13,7 @@ use gofka_api::old_versions;
 use gofka_node::transport::socket::SCRATCH_BYTES;
 use gofka_node::transport::{MemoryPermit, Transport};
 use gofka_raft::PeerApi;
-use gofka_requests::Entry;
+use gofka_requests::{Api, Entry};
 use gofka_wire::ApiKey;
 
 use super::activity::Activity;
@@ -62,6 +62,11 @@ pub(crate) enum FrameError {
     UnservedKey(i16),
     #[error("{api} version {version} is not supported")]
     UnservedVersion { api: String, version: i16 },
+    #[error(
+        "{api:?} version {version} is not supported, because Kafka 4 has removed it, and {why}. \
+         Upgrade the client, or raise its Kafka version setting"
+    )]
+    RemovedVersion { api: ApiKey, version: i16, why: &'static str },
 }
 
 /// The name of a Kafka API that is not in the table, to show what the client tried.
@@ -154,13 +159,8 @@ impl<'a, T: Transport> Frames<'a, T> {
     fn check_api(&self, prelude: Prelude, size: usize) -> Result<&'static Entry, FrameError> {
         let Prelude { key, version, .. } = prelude;
         let entry = (self.shared.find)(key).ok_or(FrameError::UnservedKey(key))?;
-        let is_served = entry.api.serves(version)
-            || entry.api.answers_any_version()
-            || (self.shared.options.serves_old_versions
-                && old_versions::is_old(entry.api, version));
-        if !is_served {
-            let api = format!("{:?}", entry.api.api_key());
-            return Err(FrameError::UnservedVersion { api, version });
+        if !entry.api.serves(version) && !entry.api.answers_any_version() {
+            self.check_old_version(entry.api, version)?;
         }
         let limit = super::grammar::limits(key).and_then(|limits| limits.frame_bytes_max);
         match limit {
@@ -170,6 +170,25 @@ impl<'a, T: Transport> Frames<'a, T> {
             }
             _ => Ok(entry),
         }
+    }
+
+    /// Refuses a version that the API's handler lacks, unless it is translated.
+    fn check_old_version(&self, api: &Api, version: i16) -> Result<(), FrameError> {
+        if !(0..api.lowest()).contains(&version) {
+            return Err(FrameError::UnservedVersion {
+                api: format!("{:?}", api.api_key()),
+                version,
+            });
+        }
+
+        let why = if !old_versions::is_old(api, version) {
+            "Gofka cannot translate it"
+        } else if self.shared.options.serves_old_versions {
+            return Ok(());
+        } else {
+            "--kafka-version imitates that release"
+        };
+        Err(FrameError::RemovedVersion { api: api.api_key(), version, why })
     }
 
     /// Receives `bytes` bytes, reserving memory before the buffer grows.

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use gofka_api::cluster::api_versions;
 use gofka_api::old_versions;
 use gofka_core::time::MonotonicMs;
+use gofka_node::audit;
 use gofka_node::clock::Stopwatch;
 use gofka_node::metrics::{NOTABLE_DELAY, Resource};
 use gofka_node::security::plain_clients::PlainConnection;
@@ -26,7 +27,7 @@ use super::activity::Activity;
 use super::admission::Admission;
 use super::close_reason::CloseReason;
 use super::connection_context::ConnectionContext;
-use super::frames::{Frame, Frames, SMALL_BYTES};
+use super::frames::{Frame, FrameError, Frames, SMALL_BYTES};
 use super::grammar::{self, Refusal};
 use super::header::{self, Prelude};
 use super::queue::{Queue, QueuedResponse, Ticket};
@@ -105,10 +106,7 @@ impl<'a, 's> Reader<'a, 's> {
                 // Boxed, so that an idle connection uses no memory for a request.
                 Ok(Some(frame)) => Box::pin(self.take(frame, changing)),
                 Ok(None) => return ReaderEnd::Quiet,
-                Err(error) => {
-                    let reason = CloseReason::Frame(error).of_client(frames.client_id());
-                    return ReaderEnd::CloseReason(reason);
-                }
+                Err(error) => return self.refuse(error, frames.client_id()),
             };
             match taking.await {
                 None => {}
@@ -118,6 +116,17 @@ impl<'a, 's> Reader<'a, 's> {
                 }
             }
         }
+    }
+
+    fn refuse(&self, error: FrameError, client_id: Option<Arc<str>>) -> ReaderEnd {
+        if let FrameError::RemovedVersion { api, version, .. } = error {
+            let ConnectionContext { metrics, clock, .. } = &**self.shared;
+            let id = audit::shown(client_id.as_deref().unwrap_or_default());
+            let client = (id, self.info.peer.ip());
+            metrics.old_clients.note_refused(client, (api, version), clock.monotonic());
+        }
+
+        ReaderEnd::CloseReason(CloseReason::Frame(error).of_client(client_id))
     }
 
     /// Handles a request, after the in-flight requests if they are `changing` state that it reads.

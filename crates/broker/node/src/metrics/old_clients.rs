@@ -41,8 +41,9 @@ pub struct OldClients {
 struct Client {
     last_address: IpAddr,
     last_request: MonotonicMs,
-    /// Names of APIs, with their versions.
-    requests: BTreeSet<(String, i16)>,
+    is_refused: bool,
+    /// Such as `Fetch 3`, or `OffsetFetch 0 refused`.
+    requests: BTreeSet<String>,
 }
 
 impl OldClients {
@@ -55,23 +56,41 @@ impl OldClients {
     }
 
     /// Counts a request in an old version. The caller limits the length of the client ID.
-    pub fn note(
+    pub fn note_served(&self, client: (&str, IpAddr), request: (ApiKey, i16), now: MonotonicMs) {
+        self.note(client, request, false, now);
+    }
+
+    /// The same for a request that the node does not serve.
+    pub fn note_refused(&self, client: (&str, IpAddr), request: (ApiKey, i16), now: MonotonicMs) {
+        self.note(client, request, true, now);
+    }
+
+    fn note(
         &self,
         (client_id, address): (&str, IpAddr),
         (api, api_version): (ApiKey, i16),
+        is_refused: bool,
         now: MonotonicMs,
     ) {
-        let api_key = format!("{api:?}");
         let labels = |client_id: &str| Labels {
             client_id: client_id.to_owned(),
-            api_key: api_key.clone(),
+            api_key: format!("{api:?}"),
             api_version,
         };
         self.requests.with_at_most(SERIES_MAX, labels(client_id), || labels("")).inc();
 
         let mut recent = self.recent.lock();
-        let mut requests = recent.remove(client_id).map(|known| known.requests).unwrap_or_default();
-        requests.insert((api_key, api_version));
+        let mut client = recent.remove(client_id).unwrap_or_else(|| Client {
+            last_address: address,
+            last_request: now,
+            is_refused,
+            requests: BTreeSet::new(),
+        });
+        client.last_address = address;
+        client.last_request = now;
+        client.is_refused |= is_refused;
+        let outcome = if is_refused { " refused" } else { "" };
+        client.requests.insert(format!("{api:?} {api_version}{outcome}"));
 
         if recent.len() >= CLIENTS_MAX
             && let Some((quietest, _)) = recent.iter().min_by_key(|(_, known)| known.last_request)
@@ -79,23 +98,24 @@ impl OldClients {
             let quietest = quietest.clone();
             recent.remove(&quietest);
         }
-        let client = Client { last_address: address, last_request: now, requests };
         recent.insert(client_id.to_owned(), client);
     }
 
     /// Each client of the last hour, such as `"sarama" at 10.0.0.1 (Fetch 3, Produce 2)`.
+    /// Those with refused requests come first.
     pub fn describe(&self, now: MonotonicMs) -> Vec<String> {
         let mut recent = self.recent.lock();
         recent.retain(|_, client| now.since(client.last_request) <= PERIOD);
 
-        recent.iter().map(|(id, client)| client.describe(id)).collect()
+        let mut clients: Vec<_> = recent.iter().collect();
+        clients.sort_by_key(|(_, client)| !client.is_refused);
+        clients.into_iter().map(|(id, client)| client.describe(id)).collect()
     }
 }
 
 impl Client {
     fn describe(&self, id: &str) -> String {
-        let requests: Vec<String> =
-            self.requests.iter().map(|(api, version)| format!("{api} {version}")).collect();
+        let requests: Vec<&str> = self.requests.iter().map(String::as_str).collect();
         format!("{id:?} at {} ({})", self.last_address, requests.join(", "))
     }
 }
@@ -109,13 +129,17 @@ mod tests {
         let clients = OldClients::register(&mut Registry::default());
         let address = IpAddr::from([10, 0, 0, 1]);
         for number in 0..1_000 {
-            clients.note((&number.to_string(), address), (ApiKey::Fetch, 3), MonotonicMs(number));
+            clients.note_served(
+                (&number.to_string(), address),
+                (ApiKey::Fetch, 3),
+                MonotonicMs(number),
+            );
         }
-        clients.note(("999", address), (ApiKey::Produce, 2), MonotonicMs(2_000));
+        clients.note_refused(("999", address), (ApiKey::Produce, 2), MonotonicMs(2_000));
 
         assert_eq!(clients.describe(MonotonicMs(2_000)).len(), CLIENTS_MAX);
         let last = clients.describe(MonotonicMs(2_000).after(PERIOD));
-        assert_eq!(last, [r#""999" at 10.0.0.1 (Fetch 3, Produce 2)"#]);
+        assert_eq!(last, [r#""999" at 10.0.0.1 (Fetch 3, Produce 2 refused)"#]);
         assert_eq!(clients.requests.sum(Counter::get), 1_001);
     }
 }

@@ -27,7 +27,7 @@ fn moved() -> Metrics {
     metrics.requests.throttled("producer_byte_rate", Duration::from_millis(250));
     let old_client = ("legacy", [127, 0, 0, 1].into());
     let fetch = (gofka_wire::ApiKey::Fetch, 3);
-    metrics.old_clients.note(old_client, fetch, gofka_core::time::MonotonicMs(0));
+    metrics.old_clients.note_served(old_client, fetch, gofka_core::time::MonotonicMs(0));
     metrics.access.accepted("PLAIN");
     metrics.access.refused(UNKNOWN_LOGIN);
     metrics.access.denied(ResourceType::Topic);

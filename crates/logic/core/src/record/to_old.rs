@@ -92,7 +92,12 @@ fn convert(
     fetch: OldFetch,
     limit: usize,
 ) -> Result<Vec<u8>, BatchError> {
-    let codec = codec_of(header.attributes)?;
+    // pykafka computes the offsets in a compressed message of format 1 as if they had no gaps.
+    let has_gaps = i64::from(header.record_count) <= i64::from(header.last_offset_delta);
+    let codec = match codec_of(header.attributes)? {
+        _ if has_gaps && fetch.magic == 1 => Compression::None,
+        codec => codec,
+    };
     let attributes = match fetch.magic {
         0 => Attributes::default(),
         _ => Attributes::default().with_timestamp_type(header.attributes.timestamp_type()),

@@ -72,6 +72,18 @@ fn records_keep_their_offsets_across_gaps_and_markers() {
 }
 
 #[test]
+fn format_1_compresses_only_consecutive_offsets() {
+    let codec_of_first = |offsets: &[i64]| {
+        let log = batch(Compression::Gzip, offsets, 12, 3);
+        let set = messages_from_batches(&log, fetch(1, 0), LIMIT).unwrap();
+        Attributes(set.bytes[OldMessage::HEAD_SIZE].into()).compression().unwrap()
+    };
+
+    assert_eq!(codec_of_first(&[10, 11, 12]), Compression::Gzip);
+    assert_eq!(codec_of_first(&[10, 12]), Compression::None);
+}
+
+#[test]
 fn batches_without_a_message_are_passed() {
     for codec in OLD_CODECS {
         let partial = batch(codec, &[18], 18, 3)[..=BATCH_HEADER_SIZE].to_vec();

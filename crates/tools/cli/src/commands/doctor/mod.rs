@@ -11,6 +11,7 @@ mod findings;
 mod half_dead;
 mod lost_records;
 mod mirrors;
+mod old_clients;
 mod racks;
 mod slow;
 mod storage;
@@ -234,15 +235,7 @@ fn check_facts(id: i32, facts: &NodeFacts, between: (i64, i64), findings: &mut F
     for shortage in &facts.shortages {
         findings.warn(format!("node {id}: load"), shortage);
     }
-    if !facts.old_clients.is_empty() {
-        let detail = format!(
-            "these clients have sent request versions that Kafka 4 has removed: {}. Gofka \
-             translates them, but Fetch below version 4 has no headers, transactions or zstd. \
-             Upgrade the clients, or raise their Kafka version setting",
-            facts.old_clients.join(", ")
-        );
-        findings.warn(format!("node {id}: old clients"), detail);
-    }
+    old_clients::check(id, &facts.old_clients, findings);
     let check = format!("node {id}: open files");
     let NodeFacts { open_files, open_files_max, .. } = facts;
     let detail = format!("{open_files} of {open_files_max}");
