@@ -32,7 +32,6 @@ const RESPONSE_BYTES_MAX: usize = 16 << 20;
 const MEMORY_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The messages of one partition wait this long for the gaps of others.
 const GAP_WAIT_MAX: Duration = Duration::from_secs(1);
-
 /// Some clients repeat a fetch at once after an error that they do not know.
 const ERROR_DELAY_MAX: Duration = Duration::from_millis(500);
 
@@ -59,6 +58,7 @@ async fn respond(mut call: Call, request: FetchRequest) -> Option<Reply> {
         if conversion.message_bytes == 0 {
             let waited_ms = i32::try_from(waited.as_millis()).unwrap_or(i32::MAX);
             conversion.request.max_wait_ms = max_wait_ms.saturating_sub(waited_ms);
+            conversion.workspace.start_over(call.context.reply_memory.permit());
         } else if waited > GAP_WAIT_MAX || !conversion.keep_only(&gaps) {
             break;
         }
@@ -71,13 +71,17 @@ async fn respond(mut call: Call, request: FetchRequest) -> Option<Reply> {
     conversion.hide_last_gaps(&mut response);
 
     if conversion.has_failed && conversion.message_bytes == 0 {
+        conversion.workspace.start_over(call.context.reply_memory.permit());
         let max_wait = Duration::from_millis(max_wait_ms.try_into().unwrap_or(0));
         tokio::time::sleep(max_wait.min(ERROR_DELAY_MAX)).await;
     }
 
     let reply = Reply::parts(response.parts(call.old_version)).with_errors(conversion.errors);
+    let reply = reply.after(waits);
     permit.release_to(reply.len());
-    Some(reply.after(waits).with_permit(permit))
+
+    // Without a permit, the response waits for memory in the connection's queue.
+    Some(if permit.try_hold(reply.len()) { reply.with_permit(permit) } else { reply })
 }
 
 /// The partitions that had batches without messages, and whether records follow those.

@@ -78,6 +78,12 @@ impl<'a> Workspace<'a> {
         self.permit.release_to(self.kept_bytes);
     }
 
+    /// Replaces the permit before a long wait, because it may have the budget's only overdraft.
+    pub(super) fn start_over(&mut self, empty: MemoryPermit) {
+        *self.permit = empty;
+        self.kept_bytes = 0;
+    }
+
     /// Releases `bytes` of what is kept, and the last reservation.
     pub(super) fn release(&mut self, bytes: usize) {
         self.kept_bytes -= bytes;
