@@ -3,8 +3,8 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::slice;
 
+use super::python::install_environment;
 use super::{SetupError, kafka, once, run, system};
 use crate::{jvm, paths};
 
@@ -43,16 +43,7 @@ pub(super) fn install_java(name: &str) -> Result<(), SetupError> {
 }
 
 pub(super) fn install_python() -> Result<(), SetupError> {
-    let requirements = source("requirements.txt");
-    let environment = home("python");
-
-    once(&environment, slice::from_ref(&requirements), || {
-        system("python3")?;
-        run(Command::new("python3").args(["-m", "venv"]).arg(&environment))?;
-
-        let mut pip = Command::new(environment.join("bin/pip"));
-        run(pip.args(["install", "-q", "--disable-pip-version-check", "-r"]).arg(&requirements))
-    })
+    install_environment(&home("python"), &source("requirements.txt"))
 }
 
 fn class_path(name: &str) -> String {

@@ -4,6 +4,7 @@
 use std::process::Command;
 use std::{fs, slice};
 
+use super::python::install_environment;
 use super::{SetupError, npm, once, run, unpack};
 use crate::paths;
 
@@ -25,13 +26,7 @@ pub(super) fn install() -> Result<(), SetupError> {
         npm(&node, "install")
     })?;
 
-    let python = home.join("python");
-    let requirements = source.join("requirements.txt");
-    once(&python, slice::from_ref(&requirements), || {
-        run(Command::new("python3").args(["-m", "venv"]).arg(&python))?;
-        let mut pip = Command::new(python.join("bin/pip"));
-        run(pip.args(["install", "-q", "--disable-pip-version-check", "-r"]).arg(&requirements))
-    })
+    install_environment(&home.join("python"), &source.join("requirements.txt"))
 }
 
 /// What apt would install: the packages, and the libraries that this system lacks for them.

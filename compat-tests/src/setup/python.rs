@@ -1,6 +1,6 @@
 //! A Python environment with the three clients at the versions of `requirements.txt`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{SetupError, once, run, system};
@@ -13,13 +13,21 @@ pub fn interpreter() -> PathBuf {
 
 pub(super) fn install() -> Result<(), SetupError> {
     let requirements = paths::clients().join("python/requirements.txt");
-    let environment = paths::tools().join("venv");
-    once(&environment, std::slice::from_ref(&requirements), || {
+    install_environment(&paths::tools().join("venv"), &requirements)
+}
+
+/// Creates a virtual environment with the packages of `requirements`, unless it is current.
+pub(super) fn install_environment(
+    environment: &Path,
+    requirements: &Path,
+) -> Result<(), SetupError> {
+    once(environment, &[requirements.to_owned()], || {
         system("python3")?;
-        run(Command::new("python3").args(["-m", "venv"]).arg(&environment))?;
-        run(Command::new(interpreter())
+        run(Command::new("python3").args(["-m", "venv"]).arg(environment))?;
+
+        run(Command::new(environment.join("bin/python"))
             .args(["-m", "pip", "install", "-q", "--disable-pip-version-check", "-r"])
-            .arg(&requirements))
+            .arg(requirements))
     })
 }
 
