@@ -32,12 +32,12 @@ impl Writer {
             return;
         }
         let unknown = self.below(2);
-        self.varint(structure.tagged.len() as u64 + unknown);
+        write_varint(&mut self.out, structure.tagged.len() as u64 + unknown);
         for tagged in &structure.tagged {
             let mut inner = Self { state: self.state, out: Vec::new(), flexible: true };
             inner.field(&tagged.field);
-            self.varint(u64::from(tagged.tag));
-            self.varint(inner.out.len() as u64);
+            write_varint(&mut self.out, u64::from(tagged.tag));
+            write_varint(&mut self.out, inner.out.len() as u64);
             self.out.extend(inner.out);
         }
         for _ in 0..unknown {
@@ -88,19 +88,24 @@ impl Writer {
     }
 
     fn length(&mut self, shape: &Shape, length: Option<u64>) {
-        let signed = length.map_or(-1, |length| length as i32);
-        match (self.flexible, shape) {
-            (true, _) => self.varint(length.map_or(0, |length| length + 1)),
-            (false, Shape::Text) => self.out.extend((signed as i16).to_be_bytes()),
-            (false, _) => self.out.extend(signed.to_be_bytes()),
-        }
+        write_length(&mut self.out, self.flexible, shape, length);
     }
+}
 
-    fn varint(&mut self, mut value: u64) {
-        while value >= 0x80 {
-            self.out.push(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.out.push(value as u8);
+/// Appends the length of a string, of bytes or of an array. `None` is null.
+pub(super) fn write_length(out: &mut Vec<u8>, flexible: bool, shape: &Shape, length: Option<u64>) {
+    let signed = length.map_or(-1, |length| length as i32);
+    match (flexible, shape) {
+        (true, _) => write_varint(out, length.map_or(0, |length| length + 1)),
+        (false, Shape::Text) => out.extend((signed as i16).to_be_bytes()),
+        (false, _) => out.extend(signed.to_be_bytes()),
     }
+}
+
+fn write_varint(out: &mut Vec<u8>, mut value: u64) {
+    while value >= 0x80 {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.push(value as u8);
 }

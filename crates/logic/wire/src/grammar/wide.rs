@@ -4,6 +4,7 @@
 //! such as the partitions of a topic. All others are empty.
 
 use super::program::{Field, Program, Shape, Structure};
+use super::sample::write_length;
 
 /// A body in which the array with the index `array` is long; `None` if there is no such array.
 pub(super) fn body(program: &Program, array: usize, count: u32) -> Option<Vec<u8>> {
@@ -91,16 +92,6 @@ impl Writer {
     }
 
     fn length(&mut self, shape: &Shape, length: u32) {
-        if !self.flexible {
-            let bytes = length.to_be_bytes();
-            return self.out.extend(if *shape == Shape::Text { &bytes[2..] } else { &bytes });
-        }
-
-        let mut rest = length + 1;
-        while rest >= 0x80 {
-            self.out.push(rest as u8 | 0x80);
-            rest >>= 7;
-        }
-        self.out.push(rest as u8);
+        write_length(&mut self.out, self.flexible, shape, Some(length.into()));
     }
 }
