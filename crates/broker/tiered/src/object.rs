@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use gofka_core::ids::{LeaderEpoch, Offset, ProducerId};
-use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView};
+use gofka_core::record::{BatchView, whole_batches};
 use gofka_core::tiered::{Extent, ObjectId};
 use gofka_core::time::TimestampMs;
 use gofka_storage::{AbortedRange, AbortedTransaction, Log, ReadError, corrected_header};
@@ -122,7 +122,7 @@ impl Block {
     /// them is returned whatever its size.
     pub fn read(&self, wanted: Range<Offset>, max_bytes: usize, at_least_one: bool) -> Batches {
         let (mut taken, mut next_offset) = (0..0, wanted.start);
-        for BatchView { header, .. } in batches(&self.bytes) {
+        for BatchView { header, .. } in whole_batches(&self.bytes) {
             let end = taken.end + header.size();
             if header.last_offset() < wanted.start {
                 taken = end..end;
@@ -160,16 +160,6 @@ impl Block {
     pub(crate) fn memory_bytes(&self) -> usize {
         self.bytes.len() + size_of_val(&self.aborted[..])
     }
-}
-
-/// The batches in `bytes`, which have been verified.
-pub(crate) fn batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
-    std::iter::from_fn(move || {
-        let header = BatchHeader::parse(bytes).ok()?;
-        let (batch, rest) = bytes.split_at_checked(header.size())?;
-        bytes = rest;
-        Some(BatchView { header, payload: &batch[BATCH_HEADER_SIZE..] })
-    })
 }
 
 /// The pieces of an upload, and the CRC-32C of each.
@@ -249,7 +239,7 @@ impl NewObject {
     /// Adds `bytes` as a block, and returns its end; `None` if it has no batch.
     fn add_block(&mut self, log: &Log, bytes: Bytes) -> Option<Offset> {
         let (mut end, mut max_timestamp, mut epoch) = (None, TimestampMs::NONE, None);
-        for batch in batches(&bytes) {
+        for batch in whole_batches(&bytes) {
             let header = corrected_header(&batch);
             if epoch.replace(header.leader_epoch) != Some(header.leader_epoch) {
                 // Replicas compare the epochs of their logs, which imported batches may not have.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use gofka_core::ids::Offset;
+use gofka_core::record::whole_batches;
 use gofka_core::tiered::{Extent, StoredLog};
 use gofka_core::time::TimestampMs;
 use gofka_storage::first_record_at_or_after;
@@ -210,7 +211,7 @@ impl RemoteLog {
             from = index.blocks[number].end;
             let block = self.open_blocks(&extent, index, number, 1).await?.next().await?;
             let bytes = block.map(|block| block.bytes).unwrap_or_default();
-            for batch in object::batches(&bytes) {
+            for batch in whole_batches(&bytes) {
                 if batch.header.max_timestamp < timestamp && !batch.header.understates_time() {
                     continue;
                 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use gofka_core::record::{
-    BATCH_HEADER_SIZE, BatchError, BatchHeader, BatchView, Compression, RecordView, RecordWalk,
+    BatchError, BatchHeader, BatchView, Compression, RecordView, RecordWalk, whole_batches,
 };
 
 /// The size of a batch after decompression.
@@ -222,15 +222,6 @@ pub fn batch_around(batches: &[u8], offset: i64) -> Option<BatchView<'_>> {
 pub fn is_marker(batches: &[u8], offset: i64) -> bool {
     whole_batches(batches)
         .any(|batch| batch.header.base_offset.0 == offset && batch.header.attributes.is_control())
-}
-
-fn whole_batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
-    std::iter::from_fn(move || {
-        let header = BatchHeader::parse(bytes).ok()?;
-        let payload = bytes.get(BATCH_HEADER_SIZE..header.size())?;
-        bytes = &bytes[header.size()..];
-        Some(BatchView { header, payload })
-    })
 }
 
 /// A transaction marker ends its producer's entry in `aborted`.

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use gofka_core::ids::Offset;
-use gofka_core::record::{BATCH_HEADER_SIZE, BatchHeader, BatchView, Compression};
+use gofka_core::record::{BatchView, Compression, whole_batches};
 use gofka_groups::share::{DECOMPRESSED_BYTES_MAX, DueTimes, LogBatch, SharePartition, keys_of};
 use gofka_node::log;
 use gofka_node::tasks::blocking;
@@ -151,12 +151,10 @@ pub(super) fn is_light(bytes: &[u8]) -> bool {
 /// The whole batches in `bytes`, and where each is.
 pub(super) fn stored(bytes: &[u8]) -> impl Iterator<Item = (Range<usize>, BatchView<'_>)> {
     let mut at = 0;
-    std::iter::from_fn(move || {
-        let header = BatchHeader::parse(&bytes[at..]).ok()?;
-        let place = at..at + header.size();
-        let payload = bytes.get(at + BATCH_HEADER_SIZE..place.end)?;
+    whole_batches(bytes).map(move |batch| {
+        let place = at..at + batch.header.size();
         at = place.end;
-        Some((place, BatchView { header, payload }))
+        (place, batch)
     })
 }
 

@@ -137,6 +137,17 @@ pub enum BatchError {
     },
 }
 
+/// The batches in `bytes`, up to the first that is cut off or has no valid header.
+pub fn whole_batches(mut bytes: &[u8]) -> impl Iterator<Item = BatchView<'_>> {
+    std::iter::from_fn(move || {
+        let header = BatchHeader::parse(bytes).ok()?;
+        let (batch, rest) = bytes.split_at_checked(header.size())?;
+
+        bytes = rest;
+        Some(BatchView { header, payload: &batch[BATCH_HEADER_SIZE..] })
+    })
+}
+
 /// Cuts `records` into its batches, without copying. Checks framing only: that each batch's
 /// length fits into what is left, and its magic. Empty input gives no batch.
 pub fn split(records: Bytes) -> Result<Vec<Batch>, BatchError> {

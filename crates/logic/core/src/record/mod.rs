@@ -22,7 +22,7 @@ mod to_old;
 mod validate;
 mod varint;
 
-pub use batch::{Batch, BatchError, BatchView, split};
+pub use batch::{Batch, BatchError, BatchView, split, whole_batches};
 pub use builder::{BatchBuilder, HeaderRef, NewRecord, seal};
 pub use compression::CompressionLevel;
 pub use from_old::batch_from_messages;

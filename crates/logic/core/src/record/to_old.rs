@@ -5,9 +5,9 @@
 
 use std::borrow::Cow;
 
-use super::batch::{BatchError, BatchView};
+use super::batch::{BatchError, whole_batches};
 use super::compression::{CompressionLevel, compress};
-use super::header::{Attributes, BATCH_HEADER_SIZE, BatchHeader, Compression};
+use super::header::{Attributes, BatchHeader, Compression};
 use super::iterate::{RecordWalk, codec_of};
 use super::old::seal;
 use super::old_records::set_lz4_checksum;
@@ -47,11 +47,11 @@ pub fn messages_from_batches(
     limit: usize,
 ) -> Result<MessageSet, BatchError> {
     let mut set = MessageSet { bytes: Vec::new(), next_offset: fetch.from, is_before_zstd: false };
-    let mut rest = records;
+    let mut batches = whole_batches(records);
     let mut read_bytes = 0;
 
     while read_bytes < limit
-        && let Some(batch) = take_batch(&mut rest)
+        && let Some(batch) = batches.next()
     {
         if batch.header.record_count > 0 && !batch.header.attributes.is_control() {
             if batch.header.attributes.compression() == Some(Compression::Zstd) {
@@ -75,14 +75,6 @@ pub fn messages_from_batches(
 
     set.bytes.shrink_to_fit();
     Ok(set)
-}
-
-fn take_batch<'a>(records: &mut &'a [u8]) -> Option<BatchView<'a>> {
-    let header = BatchHeader::parse(records).ok()?;
-    let (batch, rest) = records.split_at_checked(header.size())?;
-
-    *records = rest;
-    Some(BatchView { header, payload: &batch[BATCH_HEADER_SIZE..] })
 }
 
 /// The messages of one batch. There are none if all its records are before the fetch offset.

@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch};
 use crate::record::{
-    Batch, BatchBuilder, EndTransactionMarker, NewRecord, OldMessage, OldRecords, TimestampType,
-    batch_from_messages, records,
+    BATCH_HEADER_SIZE, Batch, BatchBuilder, EndTransactionMarker, NewRecord, OldMessage,
+    OldRecords, TimestampType, batch_from_messages, records,
 };
 
 const OLD_CODECS: [Compression; 4] =
