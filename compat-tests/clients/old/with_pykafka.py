@@ -20,7 +20,8 @@ if command == "produce":
             assert error is None, error
 else:
     # Without this flag, pykafka stops at any gap in the offsets, such as a marker.
-    consumer = topic.get_simple_consumer(consumer_group=name.encode(), compacted_topic=True)
+    passes_gaps = command == "consume"
+    consumer = topic.get_simple_consumer(consumer_group=name.encode(), compacted_topic=passes_gaps)
     for message in itertools.islice(consumer, int(rest[0])):
         print(message.offset, message.value.decode())
     consumer.commit_offsets()

@@ -5,14 +5,14 @@
 //! - `produce ... CODEC VALUE...` sends the values in order;
 //! - `consume ... COUNT` prints offsets and values in the group of the topic's name, and commits.
 
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use compat_tests::broker::{Kind, behind};
-use compat_tests::process::eventually;
+use compat_tests::process::{Process, eventually};
 use compat_tests::raw::{self, Producer};
 use compat_tests::setup::{Tool, old_clients};
-use compat_tests::shell::{Shell, output_at};
+use compat_tests::shell::{self, Shell, output_at};
 use compat_tests::{batch, wire};
 
 const HANG: Duration = Duration::from_secs(60);
@@ -156,6 +156,23 @@ fn pykafka_works_with_format_0() {
     trial.consume(BUILT_IN_CODECS);
 
     trial.assert_sent(&["Fetch 1", "Produce 0", "ListOffsets 0", "OffsetCommit 1"]);
+}
+
+#[test]
+fn pykafka_is_reported_when_it_stops_at_a_marker() {
+    let mut trial = Trial::with_topic(|| old_clients::python("with_pykafka.py"));
+    trial.write_transaction();
+    trial.write_transaction();
+    let broker = &trial.shell.broker;
+
+    let mut program = (trial.program)();
+    program.args(["consume-with-defaults", &broker.bootstrap(), TOPIC, "2"]).stdout(Stdio::null());
+    let _consumer = Process::spawn(&mut program, None).expect("the program starts");
+
+    let problem = "is stuck at offset 1 of old-0, because that offset is a transaction marker";
+    assert!(eventually(HANG, || broker.output().contains(problem)), "{}", broker.output());
+    let report = shell::run(&format!("doctor -b {}", broker.bootstrap()), "").out;
+    assert!(report.contains(problem) && report.contains("compacted_topic=True"), "{report}");
 }
 
 #[test]

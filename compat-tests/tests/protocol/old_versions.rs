@@ -243,6 +243,9 @@ fn a_batch_that_is_too_large_to_convert_gets_an_error_and_a_warning() {
     assert_eq!(old.fetch(1).error, MESSAGE_TOO_LARGE);
     let warning = r#"cannot convert a batch of topic t for client "ancient""#;
     assert!(eventually(HANG, || shell.broker.output().contains(warning)));
+
+    let report = shell::run(&format!("doctor -b {}", shell.broker.bootstrap()), "").out;
+    assert!(report.contains("which is stuck at offset 1 of t-0"), "{report}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use gofka_core::error::ErrorCode;
 use gofka_core::ids::Offset;
-use gofka_core::record::{BatchError, MessageSet, OldFetch, messages_from_batches};
+use gofka_core::record::{OldFetch, messages_from_batches};
 use gofka_node::wire::topic_name;
 use gofka_requests::{Outcome, Reply, UndecodableBody, decode};
 use gofka_wire::Part;
@@ -23,6 +23,7 @@ use kafka_protocol::messages::TopicName;
 use tokio::time::timeout;
 
 use super::call::Call;
+use super::stuck::Place;
 use super::workspace::{self, Workspace};
 
 const FORMAT_1_SINCE: i16 = 2;
@@ -185,7 +186,9 @@ impl<'a> Conversion<'a> {
                     continue;
                 };
 
-                match check(call, &topic.topic, converted) {
+                let offset = self.passed.get(&key).map_or(fetch.from, |gap| Offset(gap.start));
+                let place = Place { topic: topic.topic.as_str(), partition: key.1, offset };
+                match place.check(&call.context, converted) {
                     Ok(set) if !set.bytes.is_empty() => {
                         self.workspace.keep(set.bytes.len());
                         self.message_bytes += set.bytes.len();
@@ -248,30 +251,4 @@ fn take_records(partition: &mut ResponsePartition) -> Bytes {
         Some(Part::Bytes(bytes)) => bytes,
         _ => Bytes::new(),
     }
-}
-
-/// Logs why a partition cannot be converted, because old clients do not know all error codes.
-fn check(
-    call: &Call,
-    topic: &TopicName,
-    converted: Result<MessageSet, BatchError>,
-) -> Result<MessageSet, ErrorCode> {
-    let (code, reason) = match converted {
-        Ok(set) if set.bytes.is_empty() && set.is_before_zstd => {
-            (ErrorCode::UnsupportedCompressionType, "it is compressed with zstd".to_owned())
-        }
-        Ok(set) => return Ok(set),
-        Err(error @ BatchError::TooLarge { .. }) => (ErrorCode::MessageTooLarge, error.to_string()),
-        Err(error) => (ErrorCode::CorruptMessage, error.to_string()),
-    };
-
-    let context = &call.context;
-    let problem = format_args!(
-        "cannot convert a batch of topic {} for client {:?}, which reads only formats from before \
-         Kafka 0.11: {reason}. Upgrade the client, or set its Kafka version to 2.1 or later",
-        topic.as_str(),
-        context.client_shown(),
-    );
-    context.broker.hints.warn(context.now.monotonic, context.peer(), problem);
-    Err(code)
 }

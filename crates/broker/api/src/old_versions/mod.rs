@@ -8,6 +8,7 @@ mod call;
 mod fetch;
 mod list_offsets;
 mod produce;
+mod stuck;
 mod workspace;
 
 use bytes::Bytes;

@@ -2,7 +2,8 @@
 //!
 //! Written for each such request, and read by the metrics and by `gofka doctor`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::{BuildHasher, Hash};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -21,6 +22,12 @@ const SERIES_MAX: usize = 500;
 const CLIENTS_MAX: usize = 100;
 /// A client is reported for this long after its last old request.
 const PERIOD: Duration = Duration::from_secs(3_600);
+/// A client is reported as stuck for this long after its last fetch that showed it.
+const STUCK_PERIOD: Duration = Duration::from_secs(60);
+/// A consumer that asks this often for the same missing offset does not accept what follows it.
+const REPEATS_OF_STUCK: u8 = 10;
+/// The counts of fetches at gaps are forgotten when there are this many.
+const GAPS_MAX: usize = 50_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
 struct Labels {
@@ -35,6 +42,8 @@ pub struct OldClients {
     requests: Series<Labels, Counter>,
     /// By client ID.
     recent: Mutex<BTreeMap<String, Client>>,
+    /// The number of fetches at each gap, by the hash of connection, partition and offset.
+    gaps: Mutex<HashMap<u64, u8>>,
 }
 
 #[derive(Debug)]
@@ -44,6 +53,8 @@ struct Client {
     is_refused: bool,
     /// Such as `Fetch 3`, or `OffsetFetch 0 refused`.
     requests: BTreeSet<String>,
+    /// When it last could not get past an offset, and where and why.
+    stuck: Option<(MonotonicMs, String)>,
 }
 
 impl OldClients {
@@ -52,7 +63,7 @@ impl OldClients {
         let help = "Requests in a version that Kafka 4 has removed, by client ID, API and version";
         registry.register("old_requests", help, requests.clone());
 
-        Self { requests, recent: Mutex::default() }
+        Self { requests, recent: Mutex::default(), gaps: Mutex::default() }
     }
 
     /// Counts a request in an old version. The caller limits the length of the client ID.
@@ -63,6 +74,26 @@ impl OldClients {
     /// The same for a request that the node does not serve.
     pub fn note_refused(&self, client: (&str, IpAddr), request: (ApiKey, i16), now: MonotonicMs) {
         self.note(client, request, true, now);
+    }
+
+    /// Counts a fetch that got only later records, and returns whether its consumer is stuck.
+    pub fn note_gap(&self, fetch: impl Hash) -> bool {
+        let mut gaps = self.gaps.lock();
+        if gaps.len() >= GAPS_MAX {
+            gaps.clear();
+        }
+
+        let hash = gaps.hasher().hash_one(fetch);
+        let count = gaps.entry(hash).or_default();
+        *count = count.saturating_add(1);
+        *count >= REPEATS_OF_STUCK
+    }
+
+    /// Notes where and why a client whose request was counted cannot continue.
+    pub fn note_stuck(&self, client_id: &str, problem: String, now: MonotonicMs) {
+        if let Some(client) = self.recent.lock().get_mut(client_id) {
+            client.stuck = Some((now, problem));
+        }
     }
 
     fn note(
@@ -85,6 +116,7 @@ impl OldClients {
             last_request: now,
             is_refused,
             requests: BTreeSet::new(),
+            stuck: None,
         });
         client.last_address = address;
         client.last_request = now;
@@ -102,13 +134,16 @@ impl OldClients {
     }
 
     /// Each client of the last hour, such as `"sarama" at 10.0.0.1 (Fetch 3, Produce 2)`.
-    /// Those with refused requests come first.
+    /// Those that are stuck or have refused requests come first.
     pub fn describe(&self, now: MonotonicMs) -> Vec<String> {
         let mut recent = self.recent.lock();
         recent.retain(|_, client| now.since(client.last_request) <= PERIOD);
+        for client in recent.values_mut() {
+            client.stuck.take_if(|(time, _)| now.since(*time) > STUCK_PERIOD);
+        }
 
         let mut clients: Vec<_> = recent.iter().collect();
-        clients.sort_by_key(|(_, client)| !client.is_refused);
+        clients.sort_by_key(|(_, client)| (client.stuck.is_none(), !client.is_refused));
         clients.into_iter().map(|(id, client)| client.describe(id)).collect()
     }
 }
@@ -116,7 +151,12 @@ impl OldClients {
 impl Client {
     fn describe(&self, id: &str) -> String {
         let requests: Vec<&str> = self.requests.iter().map(String::as_str).collect();
-        format!("{id:?} at {} ({})", self.last_address, requests.join(", "))
+        let client = format!("{id:?} at {} ({})", self.last_address, requests.join(", "));
+
+        match &self.stuck {
+            Some((_, problem)) => format!("{client}, which {problem}"),
+            None => client,
+        }
     }
 }
 
@@ -141,5 +181,24 @@ mod tests {
         let last = clients.describe(MonotonicMs(2_000).after(PERIOD));
         assert_eq!(last, [r#""999" at 10.0.0.1 (Fetch 3, Produce 2 refused)"#]);
         assert_eq!(clients.requests.sum(Counter::get), 1_001);
+    }
+
+    #[test]
+    fn a_stuck_client_comes_first_until_it_has_continued() {
+        let clients = OldClients::register(&mut Registry::default());
+        let now = MonotonicMs(0);
+        for id in ["a", "b"] {
+            clients.note_served((id, IpAddr::from([10, 0, 0, 1])), (ApiKey::Fetch, 1), now);
+        }
+
+        assert!((0..100).all(|offset| !clients.note_gap(("t", offset))));
+        assert_eq!((1..100).position(|_| clients.note_gap(("t", 100))), Some(9));
+        clients.note_stuck("b", "is stuck".to_owned(), now);
+
+        assert_eq!(clients.describe(now)[0], r#""b" at 10.0.0.1 (Fetch 1), which is stuck"#);
+        assert_eq!(
+            clients.describe(now.after(2 * STUCK_PERIOD))[1],
+            r#""b" at 10.0.0.1 (Fetch 1)"#
+        );
     }
 }

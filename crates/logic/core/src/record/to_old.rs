@@ -30,6 +30,8 @@ pub struct OldFetch {
 pub struct MessageSet {
     /// Whole messages.
     pub bytes: Vec<u8>,
+    /// The offset of the first record in them.
+    pub first_offset: Option<Offset>,
     /// The offset after the last converted batch, also if that batch gave no message.
     pub next_offset: Offset,
     /// Whether the conversion has ended at a batch with zstd.
@@ -46,7 +48,12 @@ pub fn messages_from_batches(
     fetch: OldFetch,
     limit: usize,
 ) -> Result<MessageSet, BatchError> {
-    let mut set = MessageSet { bytes: Vec::new(), next_offset: fetch.from, is_before_zstd: false };
+    let mut set = MessageSet {
+        bytes: Vec::new(),
+        first_offset: None,
+        next_offset: fetch.from,
+        is_before_zstd: false,
+    };
     let mut batches = whole_batches(records);
     let mut read_bytes = 0;
 
@@ -65,8 +72,10 @@ pub fn messages_from_batches(
                 convert(&batch.header, payload, fetch, limit)
             });
             match converted {
-                converted if set.bytes.is_empty() => set.bytes = converted?,
-                Ok(messages) if messages.len() <= room => set.bytes.extend_from_slice(&messages),
+                converted if set.bytes.is_empty() => (set.bytes, set.first_offset) = converted?,
+                Ok((messages, _)) if messages.len() <= room => {
+                    set.bytes.extend_from_slice(&messages);
+                }
                 _ => break,
             }
         }
@@ -77,13 +86,13 @@ pub fn messages_from_batches(
     Ok(set)
 }
 
-/// The messages of one batch. There are none if all its records are before the fetch offset.
+/// The messages of one batch, and their first offset. Records before the fetch offset give none.
 fn convert(
     header: &BatchHeader,
     payload: Cow<'_, [u8]>,
     fetch: OldFetch,
     limit: usize,
-) -> Result<Vec<u8>, BatchError> {
+) -> Result<(Vec<u8>, Option<Offset>), BatchError> {
     // pykafka computes the offsets in a compressed message of format 1 as if they had no gaps.
     let has_gaps = i64::from(header.record_count) <= i64::from(header.last_offset_delta);
     let codec = match codec_of(header.attributes)? {
@@ -121,13 +130,13 @@ fn convert(
     drop(payload);
 
     match offsets {
-        Some((_, last)) if codec != Compression::None => {
+        Some((first, last)) if codec != Compression::None => {
             let attributes = attributes.with_compression(codec);
             let timestamp = largest_timestamp;
             let head = Head { offset: last.0, magic: fetch.magic, attributes, timestamp };
-            Ok(head.wrap(codec, messages))
+            Ok((head.wrap(codec, messages), Some(first)))
         }
-        _ => Ok(messages),
+        _ => Ok((messages, offsets.map(|(first, _)| first))),
     }
 }
 

@@ -67,6 +67,7 @@ fn records_keep_their_offsets_across_gaps_and_markers() {
 
         assert_eq!(read(&convert(0)), [(12, -1), (15, -1), (18, -1)], "{codec:?}");
         assert_eq!(read(&convert(1)), [(12, 12), (15, 15), (18, 18)], "{codec:?}");
+        assert_eq!([0, 1].map(|magic| convert(magic).first_offset), [Some(Offset(12)); 2]);
         assert_eq!(convert(1).next_offset, Offset(19));
     }
 }

@@ -9,7 +9,7 @@ pub(super) fn check(id: i32, clients: &[String], findings: &mut Findings) {
         return;
     }
 
-    // The node lists the clients with refused requests first.
+    // The node lists stuck clients and those with refused requests first.
     let (shown, others) = clients.split_at(clients.len().min(CLIENTS_SHOWN));
     let more = match others.len() {
         0 => String::new(),
@@ -20,7 +20,7 @@ pub(super) fn check(id: i32, clients: &[String], findings: &mut Findings) {
         "these clients have sent request versions that Kafka 4 has removed: {}{more}. The node \
          serves those that it has not refused, but Fetch below version 4 has no headers, \
          transactions or zstd. Upgrade the clients, or raise their Kafka version setting",
-        shown.join(", ")
+        shown.join("; ")
     );
     findings.warn(format!("node {id}: old clients"), detail);
 }
