@@ -18,6 +18,8 @@ enum Case {
 #[derive(Debug)]
 pub struct TextSearch {
     finder: Finder<'static>,
+    /// Finds the text without JSON's spacing, if the text has any of JSON's punctuation or a space.
+    compact_finder: Option<Finder<'static>>,
     case: Case,
     /// The searched bytes in lower case. The buffer is reused.
     lowered: Vec<u8>,
@@ -35,18 +37,57 @@ impl TextSearch {
             Case::IgnoreAscii
         };
         let mut lowered = Vec::new();
-        let finder = Finder::new(comparable(text.as_bytes(), case, &mut lowered)).into_owned();
-        Self { finder, case, lowered }
+        let mut finder_for = |text| Finder::new(comparable(text, case, &mut lowered)).into_owned();
+        let finder = finder_for(text.as_bytes());
+        let compact_text = compact(text.trim().as_bytes());
+        let has_spacing = |byte: &u8| is_punctuation(*byte) || *byte == b' ';
+        let may_differ = compact_text.iter().any(has_spacing) || text.trim_start().starts_with('"');
+        let compact_finder = may_differ.then(|| finder_for(&compact_text));
+
+        Self { finder, compact_finder, case, lowered }
     }
 
-    /// Whether `bytes` contain the text, also with JSON's `\u` escapes for any of its characters.
+    /// Whether `bytes` contain the text, also with JSON's `\u` escapes for any of its characters,
+    /// and with other spaces around JSON's punctuation. So indented JSON finds compact JSON.
     pub fn is_in(&mut self, bytes: &[u8]) -> bool {
         self.is_literally_in(bytes) || unescaped(bytes).is_some_and(|it| self.is_literally_in(&it))
     }
 
     fn is_literally_in(&mut self, bytes: &[u8]) -> bool {
-        self.finder.find(comparable(bytes, self.case, &mut self.lowered)).is_some()
+        let bytes = comparable(bytes, self.case, &mut self.lowered);
+        self.finder.find(bytes).is_some()
+            || self
+                .compact_finder
+                .as_ref()
+                .is_some_and(|finder| finder.find(&compact(bytes)).is_some())
     }
+}
+
+fn is_punctuation(byte: u8) -> bool {
+    matches!(byte, b'{' | b'}' | b'[' | b']' | b',' | b':')
+}
+
+/// `bytes` without the white space before and after JSON's punctuation, and with one space for
+/// any other white space, as a browser shows it.
+fn compact(bytes: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(bytes.len());
+    let mut follows_punctuation = false;
+
+    for &byte in bytes {
+        if byte.is_ascii_whitespace() {
+            if !follows_punctuation && out.last() != Some(&b' ') {
+                out.push(b' ');
+            }
+            continue;
+        }
+
+        follows_punctuation = is_punctuation(byte);
+        if follows_punctuation {
+            out.truncate(out.trim_ascii_end().len());
+        }
+        out.push(byte);
+    }
+    out
 }
 
 /// `bytes` with each `\u` escape replaced by its character; `None` if they have no escape.
@@ -107,6 +148,26 @@ mod tests {
             assert!(TextSearch::new(text, false).is_in(bytes), "{text}");
         }
         assert!(!TextSearch::new("Chloè", false).is_in(bytes));
+    }
+
+    #[test]
+    fn json_is_found_with_any_spacing() {
+        let texts =
+            [r#""status": "failed""#, r#"  "status":"failed","#, r#""to": {    "city": "山 a""#];
+        for json in [
+            r#"{"status":"failed","to":{"city":"\u5c71 a"}}"#,
+            "{\r\n\t\"status\" : \"failed\" ,\r\n\t\"to\" : { \"city\" : \"山 a\" }\r\n}",
+        ] {
+            for text in texts {
+                assert!(TextSearch::new(text, false).is_in(json.as_bytes()), "{text} in {json}");
+            }
+            assert!(!TextSearch::new(r#""city": "山a""#, false).is_in(json.as_bytes()));
+        }
+    }
+
+    #[test]
+    fn a_space_finds_a_line_break() {
+        assert!(TextSearch::new("one two", true).is_in(b"one\r\n  two"));
     }
 
     #[test]
