@@ -8,7 +8,7 @@ use clap::Arg;
 use crate::step;
 
 /// The commands of `gofka-bench`.
-pub const COMMANDS: [&str; 11] = [
+pub const COMMANDS: [&str; 12] = [
     "compare",
     "headline",
     "limit",
@@ -20,6 +20,7 @@ pub const COMMANDS: [&str; 11] = [
     "micro",
     "sync-cost",
     "apply",
+    "filter",
 ];
 
 /// The entries for xtask's help. They accept any arguments, which `gofka-bench` checks.

@@ -6,7 +6,7 @@ const assert = require('assert/strict')
 const { once } = require('events')
 const { createServer } = require('http')
 const { until } = require('./cluster')
-const { DESKTOP } = require('./console-visitor')
+const { DESKTOP, steps } = require('./console-visitor')
 
 const PHONE = { width: 375, height: 720, deviceScaleFactor: 2, isMobile: true }
 
@@ -280,19 +280,10 @@ async function pausesTheBalancer(visitor) {
   await visitor.submit('Resume', 'Balancer\nidle')
 }
 
-async function operates(visitor, cluster) {
-  await searches(visitor)
-  await seesOnlyCommittedMessages(visitor, cluster)
-  await changesATopic(visitor)
-  await changesASettingOfAllNodes(visitor)
-  await resetsOffsets(visitor)
-  await deletesByKeyboard(visitor)
-  await choosesATimeZone(visitor)
-  await anotherSiteDeletesNothing(visitor)
-  await pagesAndSaves(visitor)
-  await pausesTheBalancer(visitor)
-  await seesATroubledCluster(visitor)
-  await usesAPhone(visitor)
-}
+const operates = (visitor, cluster) => steps([
+  searches, seesOnlyCommittedMessages, changesATopic, changesASettingOfAllNodes, resetsOffsets,
+  deletesByKeyboard, choosesATimeZone, anotherSiteDeletesNothing, pagesAndSaves,
+  pausesTheBalancer, seesATroubledCluster, usesAPhone,
+], visitor, cluster)
 
 module.exports = { operates }

@@ -95,10 +95,22 @@ class Visitor {
   }
 }
 
+/** Runs each function with `args`. The log of a test that fails or hangs then says where. */
+async function steps(functions, ...args) {
+  for (const step of functions) {
+    console.error(`${process.uptime().toFixed(1)} s: ${step.name}`)
+    await step(...args)
+  }
+}
+
+const close = (browser) => steps([function closesTheBrowser() {
+  return browser.close()
+}])
+
 /** Runs a test, and exits with its result. */
 const exitWith = (test) => test().then(() => process.exit(0), (error) => {
   console.error(error)
   process.exit(1)
 })
 
-module.exports = { DESKTOP, Visitor, exitWith, launch }
+module.exports = { DESKTOP, Visitor, close, exitWith, launch, steps }

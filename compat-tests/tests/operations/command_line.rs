@@ -7,6 +7,7 @@ mod administration;
 mod apply;
 mod errors;
 mod every_command;
+mod finding;
 mod group_types;
 mod input;
 mod kafka_tools;

@@ -8,7 +8,7 @@ use std::env;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
@@ -21,16 +21,12 @@ use compat_tests::{paths, wire};
 use serde_json::Value;
 
 const LIMIT: Duration = Duration::from_secs(120);
-/// The browser test visits every page, and waits for several refreshes.
-const BROWSER_LIMIT: Duration = Duration::from_secs(300);
 /// Those of the documents.
 const PICTURES: [&str; 2] = ["console-messages", "console-group"];
 const TOPICS: &str = "/console/api/topics";
 
-/// The checks stand in `clients/node/console.js`. Its pictures are left in `target/pictures`; those
-/// of the documents are rebuilt with `UPDATE=1`.
-#[test]
-fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
+/// Runs a script of `clients/node` with a new broker. Returns that, and the screenshots' directory.
+fn browse(script: &str) -> (Shell, PathBuf) {
     Tool::Node.ensure();
     Tool::Chromium.ensure();
     Tool::Python.ensure();
@@ -38,19 +34,59 @@ fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
     let broker = &shell.broker;
     let pictures = paths::target().join("pictures");
     fs::create_dir_all(&pictures).expect("a folder");
+
     let dir = tempfile::tempdir().expect("a folder");
     let said = dir.path().join("said");
     let mut command = Command::new("node");
     command.env("NODE_PATH", setup::node_modules()).env("CHROMIUM", setup::CHROMIUM);
     command.env("PYTHON", setup::python()).env("GOFKA", paths::gofka());
-    command.arg(paths::clients().join("node/console.js"));
+    command.arg(paths::clients().join("node").join(script));
     command.arg(broker.bootstrap()).arg(format!("http://{}", broker.http_address()));
     command.arg(&pictures).stdin(Stdio::null()).stdout(Stdio::null());
     command.stderr(log_file(&said).expect("a file"));
+
     let mut browser = Process::spawn(&mut command, Some(dir.path())).expect("node starts");
-    let status = browser.wait(BROWSER_LIMIT);
-    let said = fs::read_to_string(said).expect("text");
-    assert!(status.is_some_and(|status| status.success()), "{status:?}\n{said}");
+    let read_log = || fs::read_to_string(&said).expect("text");
+
+    // The script logs each step. Its total time depends on the other tests' use of the CPU.
+    let mut earlier_log = String::new();
+    let status = loop {
+        if let Some(status) = browser.wait(LIMIT) {
+            break status;
+        }
+        let log = read_log();
+        assert_ne!(log, earlier_log, "the last step hangs");
+        earlier_log = log;
+    };
+
+    assert!(status.success(), "{status}\n{}", read_log());
+    (shell, pictures)
+}
+
+#[test]
+fn a_browser_finds_a_record_and_deals_with_it() {
+    let (shell, _) = browse("console-finding.js");
+
+    let changes = [
+        ("produce a record to topic mails", 2),
+        ("set the compatibility level of subject shop.B to FULL", 1),
+        ("soft-delete version 2 of subject shop.B", 1),
+        ("permanently delete version 2 of subject shop.B", 1),
+        ("reset the offsets of group billing", 1),
+        ("delete all records of topic bills", 1),
+        ("send the dead letter of job", 2),
+    ];
+    let is_audited = |&(change, count): &(&str, usize)| {
+        shell.broker.output().matches(&format!("change=\"{change}")).count() == count
+    };
+    assert!(eventually(LIMIT, || changes.iter().all(is_audited)), "{}", shell.broker.output());
+}
+
+/// The checks stand in `clients/node/console.js`. Its pictures are left in `target/pictures`; those
+/// of the documents are rebuilt with `UPDATE=1`.
+#[test]
+fn a_browser_shows_everything_and_runs_nothing_that_records_say() {
+    let (shell, pictures) = browse("console.js");
     // Only the topics that its clients created: browsing creates none.
     let topics = ["_schemas", "invoices", "large", "orders", "payments", "shipments", "strange"];
     assert_eq!(names(&shell, "topic list"), topics);

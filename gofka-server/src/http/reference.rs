@@ -185,7 +185,8 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
         &["/console/api/records"],
         "Up to 1,000 records of a topic. Parameters: `topic`, and optionally `partition`, `from` \
          (an offset or a time; by default the newest records) and `count` (by default 50). \
-         Instead of `from`, `before` takes the `older` of a response, and `after` its `newer`.",
+         Instead of `from`, `before` takes the `older` of a response, and `after` its `newer`. \
+         `key_as` and `value_as` name a decoder, as in `gofka consume`.",
         CONSOLE,
     ),
     (
@@ -208,7 +209,8 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
     ),
     (
         &["/console/api/group/jobs"],
-        "The first 100 jobs of each state of a share group. Parameter: `name`.",
+        "The first 100 jobs of each state of a share group, and its oldest 100 dead letters that \
+         were not sent back. Parameter: `name`.",
         CONSOLE,
     ),
     (
@@ -229,15 +231,16 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
 const POST_ROUTES: &[(&str, &str, &str)] = &[
     (
         "records/search",
-        "Searches a topic for up to a second. Fields: `topic`, `filter` (`text`, and optionally \
-         `field` and `match_case`), and optionally `partition`, `from` and `count`. To continue, \
-         add the response's `cursor`, until that is null.",
+        "Searches a topic for up to a second. Fields: `topic`, an expression in `where` or a \
+         `filter` (`text`, and optionally `field` and `match_case`) or both, and optionally \
+         `partition`, `from`, `count`, `key_as` and `value_as`. To continue, add the \
+         response's `cursor`, until that is null.",
         CONSOLE,
     ),
     (
         "records/follow",
         "Returns the records since the previous response's `cursor`. Fields: `topic`, and \
-         optionally `partition`, `filter` and `cursor`.",
+         optionally `partition`, `filter`, `where`, `key_as`, `value_as` and `cursor`.",
         CONSOLE,
     ),
     (
@@ -254,6 +257,11 @@ const POST_ROUTES: &[(&str, &str, &str)] = &[
         CHANGES,
     ),
     ("topic/add-partitions", "Adds partitions. Fields: `name`, and the new `partitions`.", CHANGES),
+    (
+        "topic/empty",
+        "Deletes a topic's records. Fields: `name`, and optionally `dry_run`.",
+        CHANGES,
+    ),
     ("topic/delete", "Deletes a topic. Field: `name`.", CHANGES),
     (
         "setting",
@@ -263,7 +271,8 @@ const POST_ROUTES: &[(&str, &str, &str)] = &[
     ),
     (
         "group/reset",
-        "Resets a group's offsets. Fields: `group`, `to`, and optionally `topic` and `dry_run`.",
+        "Resets a group's offsets. Fields: `group`, `to` or `shift_by`, and optionally `topic`, \
+         `partition` and `dry_run`.",
         CHANGES,
     ),
     ("group/delete", "Deletes a group. Field: `name`.", CHANGES),
@@ -286,6 +295,19 @@ const POST_ROUTES: &[(&str, &str, &str)] = &[
          and `skip_missing`.",
         CHANGES,
     ),
+    (
+        "group/retry",
+        "Sends one dead letter back. Fields: `group`, `job` (such as `mails-0:17`), and optionally \
+         `dry_run`.",
+        CHANGES,
+    ),
+    (
+        "schema/delete",
+        "Soft-deletes a version. Fields: `subject` and `version`. With `permanent`, it deletes a \
+         soft-deleted one.",
+        CHANGES,
+    ),
+    ("schema/compatibility", "Sets a subject's level. Fields: `subject` and `level`.", CHANGES),
     ("schema/register", "Registers a schema. Fields: `subject`, `format` and `schema`.", CHANGES),
     ("balancing/pause", "Pauses or resumes the balancer. Field: `paused`.", CHANGES),
     ("acl/remove", "Deletes one ACL, given as a row of `/console/api/acls`.", CHANGES),

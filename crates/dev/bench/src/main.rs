@@ -5,6 +5,7 @@ mod benchmark;
 mod benchmarks;
 mod cluster;
 mod compare;
+mod filter;
 mod groups;
 mod headline;
 mod idle_node;
@@ -76,6 +77,8 @@ enum Command {
     SyncCost(sync_cost::Options),
     /// Measure how long gofka apply takes to plan many topics
     Apply(apply::Options),
+    /// Measure gofka consume --where beside kcat and jq (needs jq and GNU time)
+    Filter(filter::Options),
 }
 
 fn main() -> ExitCode {
@@ -100,6 +103,7 @@ fn main() -> ExitCode {
         Command::Micro(options) => micro::run(&options),
         Command::SyncCost(options) => sync_cost::run(&options),
         Command::Apply(options) => apply::run(&options),
+        Command::Filter(options) => filter::run(&options),
     })
 }
 

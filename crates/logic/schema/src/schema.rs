@@ -139,6 +139,14 @@ impl Schema {
         each_format!(&self.0, schema => schema.decode(data))
     }
 
+    /// The full name of the Protobuf message that the indexes at the start of `data` select.
+    pub fn message_of(&self, data: &[u8]) -> Option<String> {
+        match &self.0 {
+            Parsed::Protobuf(schema) => schema.message_of(data),
+            Parsed::Avro(_) | Parsed::Json(_) => None,
+        }
+    }
+
     /// Like [`Self::encode`], for the JSON of Confluent's REST Proxy. For Avro, that is Avro's JSON
     /// encoding, in which a decimal in quotes is a string of its bytes.
     pub fn encode_standard(&self, json: &str) -> Result<Vec<u8>, DataError> {

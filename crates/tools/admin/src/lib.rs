@@ -34,6 +34,7 @@ pub mod slow_requests;
 pub mod storage;
 pub mod topics;
 pub mod trace;
+pub mod trim;
 pub mod users;
 pub mod written_time;
 

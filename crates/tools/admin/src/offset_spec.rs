@@ -36,8 +36,9 @@ const TIMES_FROM: i64 = 1_000_000_000_000;
 const LIKELY_SECONDS: Range<i64> = 1_000_000_000..4_102_444_800;
 
 /// What `--help` says of the ways to name an offset.
-pub const OFFSET_SPECS: &str = "beginning, end, an offset, -N for the last N records, a \
-    time (2026-01-31, 2026-01-31T12:00:00Z, @SECONDS or milliseconds since 1970) or an age (10m)";
+pub const OFFSET_SPECS: &str = "beginning, end, an offset, -N for the last N records of each \
+    partition, a time (2026-01-31, 2026-01-31T12:00:00Z, @SECONDS or milliseconds since 1970) or \
+    an age (10m)";
 
 impl OffsetSpec {
     /// The same offsets, with an age replaced by the time that it means at `now`.

@@ -2,7 +2,8 @@
 
 use std::io::{self, Write};
 
-use gofka_admin::record_json::{Data, Record, hex};
+use gofka_admin::record_json::{Data, Record};
+use gofka_filter::hex;
 use rdkafka::message::{Headers as _, Message};
 
 use crate::commands::kafka_tool::console::formatter::Formatter;
@@ -122,17 +123,23 @@ fn escape(rest: &mut std::str::Chars<'_>) -> Result<u8, String> {
 }
 
 impl RecordFormat {
-    /// Writes one record.
-    pub(crate) fn write(&self, out: &mut Vec<u8>, record: &impl Message) -> io::Result<()> {
+    /// Writes one record. `null` stands for a missing key or value, except in JSON.
+    pub(crate) fn write(
+        &self,
+        out: &mut Vec<u8>,
+        record: &impl Message,
+        null: &[u8],
+    ) -> io::Result<()> {
         match self {
-            Self::Raw => out.extend_from_slice(record.payload().unwrap_or_default()),
-            Self::Hex => {
-                out.extend_from_slice(hex(record.payload().unwrap_or_default()).as_bytes());
-            }
+            Self::Raw => out.extend_from_slice(record.payload().unwrap_or(null)),
+            Self::Hex => match record.payload() {
+                Some(value) => out.extend_from_slice(hex(value).as_bytes()),
+                None => out.extend_from_slice(null),
+            },
             Self::Json => serde_json::to_writer(&mut *out, &json(record))?,
             Self::Console(formatter) => return formatter.write(out, record),
             Self::Template(parts) => {
-                return parts.iter().try_for_each(|part| part.write(out, record));
+                return parts.iter().try_for_each(|part| part.write(out, record, null));
             }
         }
         out.push(b'\n');
@@ -155,7 +162,7 @@ pub(crate) fn json(record: &impl Message) -> Record<'_> {
 }
 
 impl Part {
-    fn write(&self, out: &mut Vec<u8>, record: &impl Message) -> io::Result<()> {
+    fn write(&self, out: &mut Vec<u8>, record: &impl Message, null: &[u8]) -> io::Result<()> {
         // The length of null is -1, as in kcat.
         let length = |data: Option<&[u8]>| data.map_or(-1, |data| data.len() as i32);
         match self {
@@ -164,9 +171,9 @@ impl Part {
             Self::Partition => write!(out, "{}", record.partition())?,
             Self::Offset => write!(out, "{}", record.offset())?,
             Self::Timestamp => write!(out, "{}", record.timestamp().to_millis().unwrap_or(-1))?,
-            Self::Key => out.extend_from_slice(record.key().unwrap_or_default()),
+            Self::Key => out.extend_from_slice(record.key().unwrap_or(null)),
             Self::KeyLength => write!(out, "{}", length(record.key()))?,
-            Self::Value => out.extend_from_slice(record.payload().unwrap_or_default()),
+            Self::Value => out.extend_from_slice(record.payload().unwrap_or(null)),
             Self::ValueLength => write!(out, "{}", length(record.payload()))?,
             Self::ValueLengthBinary => {
                 out.extend_from_slice(&length(record.payload()).to_be_bytes());
@@ -202,7 +209,7 @@ mod tests {
 
     fn written(shape: &RecordFormat, record: &OwnedMessage) -> String {
         let mut out = Vec::new();
-        shape.write(&mut out, record).unwrap();
+        shape.write(&mut out, record, b"").unwrap();
         String::from_utf8_lossy(&out).into_owned()
     }
 

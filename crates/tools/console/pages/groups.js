@@ -1,7 +1,10 @@
 // The group list, a group's page, the groups of a topic, and the dialogs that change groups.
 
 import { post } from './api.js'
-import { changeButton, confirmation, selectField, textField } from './dialog.js'
+import {
+  actionsColumn, changeButton, confirmation, fieldRow, optionalNumber, rowButton, selectField,
+  textField,
+} from './dialog.js'
 import { address, badge, empty, emptyWithCommand, h, link, notice, stats, warning } from './dom.js'
 import { count, number, some, time, withZone, zone } from './format.js'
 import { filterField, table } from './table.js'
@@ -64,6 +67,8 @@ const lagTable = (page, rows) => table(page, 'partition', {
   lag: ({ lag }) => number(lag),
   ...filled(rows, COUNTS),
   client: null,
+  ...actionsColumn((row) => row.lag > 0 && row.committed !== null
+    ? rowButton('Skip', 'group-read', row.partition, () => skipDialog(page.path[1], row)) : ' '),
 }, rows.map((row) =>
   ({ ...row, partition: `${row.topic}-${row.partition}`, index: row.partition })))
 
@@ -124,25 +129,42 @@ export function group(page) {
   }
 }
 
-const resetDialog = (group, { topics = [], members = 0 }) => ({
+/** `initial` may have the values of the fields `topic`, `partition` and `shift`. */
+const resetDialog = (group, { topics = [], members = 0 }, initial = {}) => ({
   title: `Reset the offsets of ${group}`,
   body: [
     members > 0 && notice('bad', `The group has ${count(members, 'active member')}. ` +
       'Its offsets can be reset only after all members have stopped.'),
-    selectField('Topic', 'topic',
-      [['', 'All topics of the group'], ...topics.map((it) => [it, it])]),
+    fieldRow(
+      selectField('Topic', 'topic',
+        [['', 'All topics of the group'], ...topics.map((it) => [it, it])], initial.topic),
+      textField('Partition', 'partition',
+        { type: 'number', min: 0, max: 2 ** 31 - 1, placeholder: 'all', value: initial.partition })),
     textField('New position', 'to', {
-      required: true,
       hint: 'beginning, end, an offset, -N for N messages before the end, an age (10m), ' +
         `or a time in ${zone} (2026-01-31 12:00)`,
     }),
+    textField('Or shift by', 'shift', {
+      type: 'number',
+      value: initial.shift,
+      hint: '1 skips the next message. A negative number goes back by that many offsets.',
+    }),
   ],
   submit: 'Preview',
-  async run({ topic, to }) {
-    const reset = { group, topic: topic || null, to: withZone(to) }
+  async run({ topic, partition, to, shift }) {
+    const reset = {
+      group,
+      topic: topic || null,
+      partition: optionalNumber(partition),
+      to: withZone(to),
+      shift_by: optionalNumber(shift),
+    }
     return previewStep(reset, await post('group/reset', { ...reset, dry_run: true }))
   },
 })
+
+const skipDialog = (group, { topic, index }) =>
+  resetDialog(group, shown, { topic, partition: index, shift: 1 })
 
 function previewStep(reset, rows) {
   const cells = (tag, texts) => h('tr', {}, texts.map((text, index) =>

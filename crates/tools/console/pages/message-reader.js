@@ -3,12 +3,16 @@
 import { ApiError, get, post, reason } from './api.js'
 import { badge, bar, button, fill, h, notice } from './dom.js'
 import { count, number, size } from './format.js'
-import { MessageList, partitionNotices } from './message-list.js'
+import { jsonLine, MessageList, partitionNotices, saveFile } from './message-list.js'
 
 /** A search pauses after this time, until the visitor continues it. */
 const SEARCH_MS_MAX = 30_000
 const FOLLOW_PAUSE_MS = 1000
 const RETRY_PAUSE_MS = 3000
+/** A download ends after this size, because the browser holds the whole file. */
+const DOWNLOAD_BYTES_MAX = 200 * 2 ** 20
+const MATCHES_PER_STEP = 1000
+const REASONS_MAX = 5
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms))
 
@@ -20,6 +24,8 @@ class Reader {
   error = null
   /** The number of searched messages that could not be decoded, and the first reason. */
   #undecoded = { count: 0, reason: null }
+  /** The number of messages for which the expression had no result, by reason. */
+  #unevaluated = new Map()
 
   /** `left` aborts when the visitor leaves the view. */
   constructor(element, left, list) {
@@ -59,10 +65,15 @@ class Reader {
   }
 
   /** Adds the records of a step to the list. */
-  addStep({ records, undecoded }) {
+  addStep({ records, undecoded, unevaluated }) {
     this.list.add(records)
     this.#undecoded.count += undecoded.count
     this.#undecoded.reason ??= undecoded.reason
+    for (const { reason: why, count: more } of unevaluated) {
+      const isListed = this.#unevaluated.has(why) || this.#unevaluated.size < REASONS_MAX
+      const key = isListed ? why : 'of other problems'
+      this.#unevaluated.set(key, (this.#unevaluated.get(key) ?? 0) + more)
+    }
   }
 
   show(state, details, control, notices) {
@@ -73,6 +84,8 @@ class Reader {
       notices,
       undecoded.count > 0 && notice('plain', `${count(undecoded.count, 'message')} could not be `,
         `decoded, so the search saw only the bytes. The first reason: ${undecoded.reason}`),
+      ...[...this.#unevaluated].map(([why, messages]) =>
+        notice('plain', `${count(messages, 'message')} did not match, because ${why}.`)),
     ])
   }
 }
@@ -114,7 +127,7 @@ class Search extends Reader {
     const text = `${count(this.matches, 'match', 'matches')} in ${number(this.scanned)} of ` +
       `${count(all, 'message')} (${size(this.bytes)})`
     this.show(state, this.last ? bar(this.scanned, all, text) : h('span', { class: 'bar' }),
-      !isFinished && this.toggle('Cancel', 'Continue'),
+      !isFinished && this.error?.status !== 400 && this.toggle('Cancel', 'Continue'),
       partitionNotices({ open: this.first?.open ?? [], unreadable }))
     this.list.caption = this.list.length < this.matches
       ? `The last ${number(this.list.length)} of ${number(this.matches)} matches`
@@ -128,6 +141,10 @@ class Follow extends Reader {
   turn = 0
   /** The last response. */
   last = null
+
+  get #selects() {
+    return this.query.filter !== null || this.query.where !== null
+  }
 
   async task(signal) {
     while (!signal.aborted) {
@@ -147,7 +164,7 @@ class Follow extends Reader {
   async #step(signal) {
     const asked = { ...this.query, cursor: this.last?.cursor, turn: this.turn++ }
     const step = await post('records/follow', asked, signal)
-    if (this.last === null && this.query.filter === null) await this.#addRecent(step.cursor, signal)
+    if (this.last === null && !this.#selects) await this.#addRecent(step.cursor, signal)
     this.last = step
     this.received += step.records.length
     this.skipped += step.skipped
@@ -156,8 +173,7 @@ class Follow extends Reader {
 
   /** Shows the newest messages before `cursor`, at which the live ones begin. */
   async #addRecent(cursor, signal) {
-    const { topic, partition } = this.query
-    const query = new URLSearchParams({ topic, ...partition !== null && { partition } })
+    const query = new URLSearchParams(Object.entries(this.query).filter(([, it]) => it !== null))
     const { records } = await get(`records?${query}`, signal)
     this.list.add(records.filter(({ partition, offset }) => offset < cursor[partition]))
   }
@@ -167,7 +183,7 @@ class Follow extends Reader {
     let state = this.last && !this.error ? badge('Live', 'good') : badge('Connecting', 'busy')
     if (!this.isRunning) state = badge('Paused')
     const text = [
-      this.query.filter ? count(this.received, 'new match', 'new matches')
+      this.#selects ? count(this.received, 'new match', 'new matches')
         : count(this.received, 'new message'),
       this.skipped > 0 && `${number(this.skipped)} skipped because they arrived too fast`,
       remaining > 0 && `${number(remaining)} not read yet`,
@@ -178,14 +194,53 @@ class Follow extends Reader {
   }
 }
 
+/** A button that searches to the end, and saves all matches. It stops when `signal` aborts. */
+function downloadButton(query, signal) {
+  const status = h('span', { role: 'status' })
+  const start = button('Download all matches', async () => {
+    start.disabled = true
+    try {
+      status.textContent = await download(query, signal, (text) => status.replaceChildren(text))
+    } catch (error) {
+      status.textContent = `Nothing was saved: ${reason(error)}`
+    }
+    start.disabled = false
+  })
+  return h('span', { class: 'actions' }, start, status)
+}
+
+/** Returns the message for the visitor. */
+async function download(query, signal, showProgress) {
+  const parts = []
+  const unreadable = new Set()
+  let [matches, bytes, cursor] = [0, 0, undefined]
+
+  do {
+    const step = await post('records/search', { ...query, count: MATCHES_PER_STEP, cursor }, signal)
+    parts.push(new Blob(step.records.map(jsonLine)))
+    for (const partition of Object.keys(step.unreadable)) unreadable.add(partition)
+    matches += step.records.length
+    bytes += parts.at(-1).size
+    cursor = step.cursor
+    showProgress(`${count(matches, 'match', 'matches')}, ${count(step.remaining, 'message')} left`)
+  } while (cursor && bytes < DOWNLOAD_BYTES_MAX)
+
+  saveFile(query.topic, parts)
+  const saved = `Saved ${count(matches, 'match', 'matches')}.`
+  if (cursor) return `${saved} The file is incomplete. For more, use gofka consume --where.`
+  if (unreadable.size === 0) return saved
+  return `${saved} The file is incomplete: ${count(unreadable.size, 'partition')} could not be read.`
+}
+
 /** The `run` of a view that searches, and stops after each `count` matches. */
-export const search = (query, count) => (element, signal) => {
-  const list = new MessageList({ filter: query.filter })
+export const search = (page, query, count) => (element, signal) => {
+  const download = downloadButton(query, signal)
+  const list = new MessageList({ page, filter: query.filter, download })
   return Object.assign(new Search(element, signal, list), { query, count }).start()
 }
 
 /** The `run` of a view that shows new messages as they arrive. */
-export const follow = (query) => (element, signal) => {
-  const list = new MessageList({ filter: query.filter, isNewestFirst: true })
+export const follow = (page, query) => (element, signal) => {
+  const list = new MessageList({ page, filter: query.filter, isNewestFirst: true })
   return Object.assign(new Follow(element, signal, list), { query }).start()
 }

@@ -1,13 +1,16 @@
 // One subject of the schema registry: one of its versions, or the differences between two.
 
-import { copyButton, selectField, textField } from './dialog.js'
-import { empty, h, link, notice, stats } from './dom.js'
+import { post } from './api.js'
+import { changeButton, confirmation, copyButton, selectField, textField } from './dialog.js'
+import { address, empty, h, link, notice, stats } from './dom.js'
 import { count, number } from './format.js'
 import { fixedTable } from './table.js'
 
 /** A subject with more versions than this has number fields instead of lists to choose from. */
 const CHOICES_MAX = 500
 const SIGNS = { added: '+', removed: '-', same: ' ' }
+const LEVELS = ['BACKWARD', 'BACKWARD_TRANSITIVE', 'FORWARD', 'FORWARD_TRANSITIVE', 'FULL',
+  'FULL_TRANSITIVE', 'NONE']
 
 export function subject(page) {
   const [, name] = page.path
@@ -30,8 +33,41 @@ export function subject(page) {
       found.deleted_versions.includes(found.version) && notice('plain',
         'This version is soft-deleted. Messages that were written with it can still be decoded.'),
       found.diff ? differences(found) : contents(found),
+      found.versions && h('p', { class: 'actions' },
+        changeButton('Change compatibility', null, () => levelDialog(found)),
+        changeButton(`Delete version ${found.version}`, null, () => deleteDialog(found),
+          { class: 'risky' })),
     ],
   }
+}
+
+const levelDialog = ({ subject, compatibility }) => ({
+  title: `Compatibility of ${subject}`,
+  body: [selectField('Level', 'level', LEVELS.map((level) => [level, level]), compatibility),
+    h('p', {}, 'The level applies to new versions. With NONE, a version may break consumers.')],
+  submit: 'Change',
+  async run({ level }) {
+    await post('schema/compatibility', { subject, level })
+    return `The compatibility level of ${subject} is now ${level}.`
+  },
+})
+
+/** A current version is soft-deleted, and a soft-deleted one is deleted permanently. */
+function deleteDialog({ subject, version, versions, deleted_versions: deleted }) {
+  const permanent = deleted.includes(version)
+  const effect = permanent
+    ? 'Messages that were written with it can no longer be decoded, unless another version has ' +
+      'the same schema. This cannot be undone.'
+    : 'Producers no longer find it. Messages that were written with it can still be decoded.'
+  const action = permanent ? 'Permanently delete' : 'Soft-delete'
+
+  return confirmation(`${action} version ${version} of ${subject}?`, effect, action, async () => {
+    await post('schema/delete', { subject, version, permanent })
+    const isLast = versions.length + deleted.length === 1
+    if (!permanent) location.hash = address(['schemas', subject], { version })
+    else location.hash = address(isLast ? ['schemas'] : ['schemas', subject])
+    return `Version ${version} of ${subject} was ${permanent ? 'deleted' : 'soft-deleted'}.`
+  })
 }
 
 function versionForm({ subject, version, compare, versions, deleted_versions: deletedVersions }) {

@@ -121,6 +121,8 @@ export function topicFrame(page, ...tools) {
     actions: [
       !INTERNAL.includes(topic) &&
         changeButton('Delete topic', 'topic-delete', () => deleteDialog(topic), { class: 'risky' }),
+      !INTERNAL.includes(topic) &&
+        changeButton('Empty topic', 'topic-delete', () => emptyDialog(topic), { class: 'risky' }),
       changeButton('Produce message', 'topic-write', () => produceDialog(topic),
         { class: 'primary' }),
     ],
@@ -204,16 +206,48 @@ const growDialog = (name) => ({
   },
 })
 
+const emptyDialog = (name) => ({
+  title: `Empty topic ${name}`,
+  body: [h('p', {}, 'This deletes all messages. The topic, its settings and its groups stay.')],
+  submit: 'Preview',
+  async run() {
+    const { messages, offsets } = await post('topic/empty', { name, dry_run: true })
+    if (messages === 0) return `Topic ${name} has no messages.`
+
+    return {
+      title: `Delete ${count(messages, 'message')} from ${name}?`,
+      body: [
+        h('p', {}, 'They are deleted permanently. Messages that arrive from now on stay. ',
+          'The number includes transaction markers and aborted messages.'),
+        nameField(),
+      ],
+      submit: 'Delete messages',
+      destructive: true,
+      async run(values) {
+        checkName(values, name)
+        const deleted = await post('topic/empty', { name, offsets })
+        return `Deleted ${count(deleted.messages, 'message')} from ${name}.`
+      },
+    }
+  },
+})
+
+const nameField = () => textField('Type the topic name to confirm', 'name', { required: true })
+
+function checkName(values, name) {
+  if (values.name.trim() !== name) throw new Error(`The name does not match ${name}.`)
+}
+
 const deleteDialog = (name) => ({
   title: `Delete topic ${name}?`,
   body: [
     h('p', {}, 'The topic and all its messages are deleted permanently.'),
-    textField('Type the topic name to confirm', 'name', { required: true }),
+    nameField(),
   ],
   submit: 'Delete',
   destructive: true,
   async run(values) {
-    if (values.name.trim() !== name) throw new Error(`The name does not match ${name}.`)
+    checkName(values, name)
     const { warning: why } = await post('topic/delete', { name })
     location.hash = address(['topics'])
     if (why) return { title: 'No last backup', body: [h('p', {}, why)] }

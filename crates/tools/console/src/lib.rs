@@ -18,8 +18,8 @@ use serde_json::json;
 
 use api::request::Change;
 use api::{
-    acls, cluster, groups, messages, permissions, produce, queues, schemas, search, settings,
-    topics, users,
+    acls, cluster, groups, messages, permissions, produce, queues, schema_changes, schemas, search,
+    settings, topics, users,
 };
 use visit::{Queues, Visit};
 
@@ -50,6 +50,8 @@ const FILES: &[(&str, &str, &str)] = files![
     "dom.js": SCRIPT,
     "format.js": SCRIPT,
     "groups.js": SCRIPT,
+    "json-view.js": SCRIPT,
+    "message-details.js": SCRIPT,
     "message-list.js": SCRIPT,
     "message-reader.js": SCRIPT,
     "messages.js": SCRIPT,
@@ -93,7 +95,7 @@ pub fn router() -> Router {
         .route("/console/api/topic", by_name(topics::describe))
         .route("/console/api/topic/groups", by_name(groups::of_topic))
         .route("/console/api/group", by_name(groups::describe))
-        .route("/console/api/group/jobs", by_name(queues::list))
+        .route("/console/api/group/jobs", get(jobs))
         .route("/console/api/denied", get(denied))
         .route("/console/api/records", get(records))
         .route("/console/api/schemas", get(subject_list))
@@ -104,12 +106,16 @@ pub fn router() -> Router {
         .route("/console/api/records/produce", change::<produce::Produce>())
         .route("/console/api/topic/create", change::<topics::CreateTopic>())
         .route("/console/api/topic/add-partitions", change::<topics::AddPartitions>())
+        .route("/console/api/topic/empty", change::<topics::EmptyTopic>())
         .route("/console/api/topic/delete", change::<topics::DeleteTopic>())
         .route("/console/api/setting", change::<settings::ChangeSetting>())
         .route("/console/api/group/reset", change::<groups::ResetOffsets>())
         .route("/console/api/group/delete", change::<groups::DeleteGroup>())
         .route("/console/api/group/redrive", change::<queues::Redrive>())
-        .route("/console/api/schema/register", change::<schemas::Register>())
+        .route("/console/api/group/retry", change::<queues::Retry>())
+        .route("/console/api/schema/register", change::<schema_changes::Register>())
+        .route("/console/api/schema/delete", change::<schema_changes::DeleteVersion>())
+        .route("/console/api/schema/compatibility", change::<schema_changes::SetCompatibility>())
         .route("/console/api/balancing/pause", change::<cluster::PauseBalancer>())
         .route("/console/api/user/add", change::<users::AddUser>())
         .route("/console/api/user/password", change::<users::ChangePassword>())
@@ -169,6 +175,10 @@ async fn activity(visit: Visit, Query(OfNode { node }): Query<OfNode>) -> Respon
 
 async fn records(visit: Visit, Query(query): Query<messages::PageQuery>) -> Response {
     visit.records(query, messages::page).await
+}
+
+async fn jobs(visit: Visit, Query(Name { name }): Query<Name<String>>) -> Response {
+    visit.records(name, |settings, schemas, group| queues::list(settings, &schemas, group)).await
 }
 
 async fn subject_list(visit: Visit, Query(query): Query<schemas::ListQuery>) -> Response {

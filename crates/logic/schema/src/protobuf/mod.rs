@@ -112,6 +112,11 @@ impl ProtobufSchema {
         }
     }
 
+    pub(crate) fn message_of(&self, data: &[u8]) -> Option<String> {
+        let (message, _) = indexes::read(&self.file, data).ok()?;
+        Some(message.full_name().to_owned())
+    }
+
     pub(crate) fn encode(&self, json: &str, message: Option<&str>) -> Result<Vec<u8>, DataError> {
         let message = indexes::find(&self.file, message)?;
         Ok([indexes::write(&message), encode::from_json(&message, json)?].concat())

@@ -2,8 +2,9 @@
 
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
-use gofka_client::{Offsets, Target, group_id};
+use gofka_client::{Offsets, PartitionName, Target, group_id};
 use kafka_protocol::messages::OffsetCommitRequest;
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -11,15 +12,29 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::lag::Position;
 use super::members::{self, Found, Kind};
-use super::shares;
+use super::{shares, unread};
+use crate::queue::partition_io;
 use crate::{List, OffsetSpec, Result, check_operation, clock, fail, offsets};
+
+/// Where the offsets go.
+#[derive(Clone, Copy, Debug)]
+pub enum Goal {
+    Position(OffsetSpec),
+    /// This far from the committed offset.
+    Shift(i64),
+}
+
+/// Whether `text` is a number with a plus, which looks like a shift but would be that offset.
+pub fn looks_like_shift(text: &str) -> bool {
+    text.trim().strip_prefix('+').is_some_and(|digits| digits.trim_start().parse::<u64>().is_ok())
+}
 
 /// What to reset. `gofka group reset --help` explains the fields.
 pub struct Reset {
     pub group: String,
     pub topics: Vec<String>,
     pub partitions: Vec<i32>,
-    pub to: OffsetSpec,
+    pub to: Goal,
     pub share: bool,
     pub dry_run: bool,
 }
@@ -50,12 +65,73 @@ impl Reset {
         for topic in topics.chunks_mut(1) {
             offsets::choose(topic, &partitions)?;
         }
-        let wanted = offsets::resolve(client, &topics, to.at(clock::now()))?;
+        let wanted = match to {
+            Goal::Position(position) => {
+                offsets::resolve(client, &topics, position.at(clock::now()))?
+            }
+            Goal::Shift(distance) => shifted(client, &topics, &before, distance)?,
+        };
         if !dry_run {
             set_offsets(client, &group, is_share, &wanted)?;
         }
         Ok(changes(&before, &wanted))
     }
+}
+
+/// Moves the committed offsets in `topics`, as far as their logs reach.
+fn shifted(
+    client: &mut Client,
+    topics: &[MetadataResponseTopic],
+    committed: &Offsets,
+    distance: i64,
+) -> Result<Offsets> {
+    let starts = offsets::resolve(client, topics, OffsetSpec::Beginning)?;
+    let ends = offsets::resolve(client, topics, OffsetSpec::End)?;
+
+    let clamp = |partition: &PartitionName, offset: i64| {
+        offset.min(ends[partition]).max(starts.get(partition).copied().unwrap_or(0))
+    };
+
+    let mut from = committed.clone();
+    from.retain(|partition, _| ends.contains_key(partition));
+    if from.is_empty() {
+        return fail!(
+            "the group has no committed offset to shift in these partitions; give a position \
+             instead"
+        );
+    }
+
+    if distance > 0 {
+        from.iter_mut().for_each(|(partition, offset)| *offset = clamp(partition, *offset));
+        from = next_records(client, &from, distance)?;
+    }
+    for (partition, offset) in &mut from {
+        *offset = clamp(partition, offset.saturating_add(distance));
+    }
+    Ok(from)
+}
+
+/// Moves `committed` past transaction markers and compacted offsets, so that a shift by one skips a
+/// record. Fails at aborted records, which only some consumers get.
+fn next_records(client: &mut Client, committed: &Offsets, distance: i64) -> Result<Offsets> {
+    let next = unread::next_records(client, committed)?;
+
+    for (partition, offset) in next.iter().filter(|(name, offset)| **offset > committed[*name]) {
+        let records = partition_io::read(client, partition, committed[partition])?.records;
+        if let Some(aborted) = records.first().map(|record| record.offset.0)
+            && aborted < *offset
+        {
+            let (topic, index) = partition;
+            return fail!(
+                "nothing was changed, because offset {aborted} of {topic}-{index} is an aborted \
+                 record. Reset that partition to the position {} if the group reads with \
+                 read_committed, or else to {}",
+                offset.saturating_add(distance),
+                aborted.saturating_add(distance)
+            );
+        }
+    }
+    Ok(next)
 }
 
 /// Whether the group is a share group. `share` is the flag that decides this for a new group.

@@ -25,6 +25,10 @@ pub(super) struct DeadLetter {
     pub source: (String, i32),
     /// The job's offset.
     pub offset: i64,
+    /// Why the job has failed, as its worker or else the broker has reported it.
+    pub reason: Option<String>,
+    /// How often the job was delivered.
+    pub deliveries: Option<i32>,
     /// The dead letter without the broker's headers.
     copy: Record,
 }
@@ -32,16 +36,23 @@ pub(super) struct DeadLetter {
 impl DeadLetter {
     /// `None` if `record` is not a dead letter of `group`.
     pub(super) fn parse(mut record: Record, group: &str) -> Option<Self> {
-        let [topic, partition, offset, of_group, ..] = OWN_HEADERS.map(|own| {
-            let (_, value) = record.headers.iter().find(|(name, _)| *name == own)?;
-            String::from_utf8(value.as_deref()?.to_vec()).ok()
-        });
+        let [topic, partition, offset, of_group, deliveries, message, reason] =
+            OWN_HEADERS.map(|own| {
+                let (_, value) = record.headers.iter().find(|(name, _)| *name == own)?;
+                String::from_utf8(value.as_deref()?.to_vec()).ok()
+            });
         if of_group? != group {
             return None;
         }
         record.headers.retain(|(name, _)| OWN_HEADERS.iter().all(|own| name != own));
         let partition = partition?.parse().ok().filter(|index: &i32| *index >= 0)?;
-        Some(Self { source: (topic?, partition), offset: offset?.parse().ok()?, copy: record })
+        Some(Self {
+            source: (topic?, partition),
+            offset: offset?.parse().ok()?,
+            reason: reason.or(message),
+            deliveries: deliveries.and_then(|count| count.parse().ok()),
+            copy: record,
+        })
     }
 
     /// Equal for two dead letters that report the same job.

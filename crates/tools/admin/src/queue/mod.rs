@@ -12,3 +12,4 @@ pub mod redrive;
 pub mod redrive_one;
 pub mod session;
 pub mod settings;
+pub mod unsent;

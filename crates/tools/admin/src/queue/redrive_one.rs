@@ -122,8 +122,8 @@ impl Plan {
             Place::Sent => Some("an earlier redrive has already sent this job"),
             Place::Next => None,
             Place::Later => Some(
-                "older dead letters are not sent yet, so a redrive without --job will send this \
-                 job again",
+                "older dead letters are not sent yet, so a redrive of all dead letters will send \
+                 this job again",
             ),
         }
     }

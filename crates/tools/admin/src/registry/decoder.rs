@@ -109,6 +109,18 @@ impl Decoder {
     }
 }
 
+/// The id that a [`Decoder`] would look up. A malformed header gives the id 0.
+pub fn schema_id<'a>(
+    is_key: bool,
+    data: &[u8],
+    headers: impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)>,
+) -> Option<SchemaId> {
+    match framing::find_header(is_key, headers) {
+        Some(header) => Some(framing::split(header).map_or(SchemaId::Id(0), |(id, _)| id)),
+        None => Some(framing::split(data)?.0).filter(|id| !matches!(id, SchemaId::Id(..=0))),
+    }
+}
+
 fn name(id: SchemaId) -> String {
     match id {
         SchemaId::Id(id) => format!("schema {id}"),

@@ -2,7 +2,7 @@
 
 use gofka_schema::{Format, Schema, framing};
 
-use super::{Registry, about, one_line};
+use super::{Registry, Version, about, one_line};
 use crate::record_json::Data;
 use crate::{Result, fail};
 
@@ -23,6 +23,31 @@ impl Encoder {
         message: Option<String>,
     ) -> Result<Self> {
         let stored = registry.stored(subject, version, false).map_err(about(subject))?;
+        Self::from_version(registry, subject, &stored, message)
+    }
+
+    /// The encoder for another record like `framed`, a key, value or header with a schema id. The
+    /// version may be soft-deleted.
+    pub fn load_like(
+        registry: &Registry,
+        subject: &str,
+        version: i32,
+        framed: &[u8],
+    ) -> Result<Self> {
+        let stored = registry.stored(subject, Some(version), true).map_err(about(subject))?;
+        let mut encoder = Self::from_version(registry, subject, &stored, None)?;
+
+        encoder.message =
+            framing::split(framed).and_then(|(_, data)| encoder.schema.message_of(data));
+        Ok(encoder)
+    }
+
+    fn from_version(
+        registry: &Registry,
+        subject: &str,
+        stored: &Version,
+        message: Option<String>,
+    ) -> Result<Self> {
         let schema = registry.parse(&stored.definition, subject).map_err(about(subject))?.schema;
         let name = format!("version {} of {subject}", stored.number);
         if message.is_some() && schema.format() != Format::Protobuf {

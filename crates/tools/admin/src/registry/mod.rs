@@ -18,10 +18,21 @@ use gofka_schema::limits::STACK_BYTES;
 
 pub use client::Transport;
 pub use client::{Registry, escape};
-pub use decoder::{Decoded, Decoder};
+pub use decoder::{Decoded, Decoder, schema_id};
 pub use line_diff::{LineKind, diff};
 pub use references::{context_of, guid_text};
 pub use types::{Definition, Reference, RegistryError, Version, about, one_line};
+
+/// The compatibility levels of a subject.
+pub const LEVELS: [&str; 7] = [
+    "BACKWARD",
+    "BACKWARD_TRANSITIVE",
+    "FORWARD",
+    "FORWARD_TRANSITIVE",
+    "FULL",
+    "FULL_TRANSITIVE",
+    "NONE",
+];
 
 /// Runs `work` on a thread whose stack is large enough for every schema and record.
 pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> T {

@@ -25,7 +25,7 @@ use http::Http;
 use tls::TlsSources;
 
 /// The flag that selects a schema registry.
-#[derive(Args, Debug)]
+#[derive(Args, Clone, Debug)]
 pub(crate) struct RegistryFlag {
     /// The URL of the schema registry [default: schema.registry.url in --command-config, or else
     /// the registry of the Gofka broker]

@@ -1,4 +1,5 @@
-//! Decodes the keys and values of one request's records with the schemas that they name.
+//! Decodes the keys and values of one request's records, with the schemas that they name or with
+//! the decoders that the user has chosen.
 //!
 //! Nothing is kept between requests, so a user sees only what its current permissions allow. The
 //! registry is not called until a record has a schema id.
@@ -7,8 +8,10 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use gofka_admin::clock;
-use gofka_admin::registry::{Decoded, Decoder, Registry, RegistryError, escape, guid_text};
-use gofka_core::record::RecordView;
+use gofka_admin::registry::{
+    Decoded, Decoder, Registry, RegistryError, escape, guid_text, schema_id,
+};
+use gofka_core::record::{HeaderRef, RecordView};
 use gofka_core::schema_id_search::may_have_schema_ids;
 use gofka_schema::framing::{self, SchemaId};
 use serde::Deserialize;
@@ -40,7 +43,7 @@ pub(super) enum Part {
 impl Part {
     pub(super) const BOTH: [Self; 2] = [Self::Key, Self::Value];
 
-    const fn name(self) -> &'static str {
+    pub(super) const fn name(self) -> &'static str {
         match self {
             Self::Key => "key",
             Self::Value => "value",
@@ -53,36 +56,35 @@ impl Part {
             Self::Value => record.value,
         }
     }
+}
 
-    /// The id that the [`Decoder`] would look up. A malformed header gives the id 0.
-    fn schema_id(self, record: &RecordView<'_>) -> Option<SchemaId> {
-        let data = self.of(record)?;
-        match framing::find_header(self == Self::Key, record.headers()) {
-            Some(header) => Some(framing::split(header).map_or(SchemaId::Id(0), |(id, _)| id)),
-            None => Some(framing::split(data)?.0).filter(|id| !matches!(id, SchemaId::Id(..=0))),
-        }
-    }
+/// The decoders that the user has chosen. A part without one is decoded if it has a schema id.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Decoders {
+    pub(super) key: Option<gofka_filter::Decoder>,
+    pub(super) value: Option<gofka_filter::Decoder>,
 }
 
 /// The registry to decode records with, or the reason why no record can be decoded.
 pub(crate) type Schemas = Result<Registry, &'static str>;
 
-/// The JSON of a key or value and its schema, or the reason why it cannot be decoded.
-pub(super) type Outcome = Result<(String, SchemaId), String>;
+/// A decoded key or value and its schema, if any, or the reason why it cannot be decoded.
+pub(super) type Outcome = Result<(gofka_filter::Decoded, Option<SchemaId>), String>;
 
 /// The decoding of one topic's records.
 pub(super) struct Decoding {
     /// The error is why the registry cannot be used. It is not called again after a failure.
     source: Result<Source, String>,
+    decoders: Decoders,
     /// Whether any record had a schema id.
     pub(super) is_in_use: bool,
     /// Whether the registry was usable when the request began.
-    pub(super) has_registry: bool,
+    has_registry: bool,
     lookup_time: Duration,
 }
 
 impl Decoding {
-    pub(super) fn new(schemas: Schemas, topic: &str) -> Self {
+    pub(super) fn new(schemas: Schemas, topic: &str, decoders: Decoders) -> Self {
         let has_registry = schemas.is_ok();
         let source = schemas.map_err(str::to_owned).map(|registry| Source {
             decoder: Decoder::new(registry.clone()),
@@ -93,12 +95,22 @@ impl Decoding {
             ids_of_topic: None,
             descriptions: HashMap::new(),
         });
-        Self { source, is_in_use: false, has_registry, lookup_time: Duration::ZERO }
+        Self { source, decoders, is_in_use: false, has_registry, lookup_time: Duration::ZERO }
     }
 
     /// Whether decoding may add something to any of a batch's `count` records.
     pub(super) fn may_apply_to(&self, records: &[u8], count: i32) -> bool {
-        self.has_registry && may_have_schema_ids(records, count)
+        let has_decoder = self.decoders.key.is_some() || self.decoders.value.is_some();
+        has_decoder || (self.has_registry && may_have_schema_ids(records, count))
+    }
+
+    /// Whether any record's `part` can be decoded.
+    pub(super) fn can_decode(&self, part: Part) -> bool {
+        self.has_registry || self.decoder(part).is_some()
+    }
+
+    fn decoder(&self, part: Part) -> Option<gofka_filter::Decoder> {
+        if part == Part::Key { self.decoders.key } else { self.decoders.value }
     }
 
     /// Whether the deadline of a scan has passed, apart from the time for fetching schemas.
@@ -106,16 +118,35 @@ impl Decoding {
         clock::timer_now() >= deadline + self.lookup_time.min(LOOKUP_TIME_MAX)
     }
 
-    /// Returns `None` if the part has no schema id.
+    /// Returns `None` if the part is null, or has no decoder and no schema id.
     pub(super) fn decode(&mut self, part: Part, record: &RecordView<'_>) -> Option<Outcome> {
-        let id = part.schema_id(record)?;
+        self.decode_data(part, part.of(record)?, record.headers())
+    }
+
+    /// The same for the `data` of a record with these headers.
+    pub(super) fn decode_data<'a>(
+        &mut self,
+        part: Part,
+        data: &[u8],
+        headers: impl Iterator<Item = HeaderRef<'a>>,
+    ) -> Option<Outcome> {
+        if let Some(decoder) = self.decoder(part) {
+            return Some(
+                decoder.decode(data).map(|text| (text, None)).map_err(|why| why.to_string()),
+            );
+        }
+
+        let is_key = part == Part::Key;
+        let header = framing::find_header(is_key, headers)
+            .map(|value| (framing::header_name(is_key).as_bytes(), Some(value)));
+        let id = schema_id(is_key, data, header.into_iter())?;
         self.is_in_use = true;
         let source = match &mut self.source {
             Ok(source) => source,
             Err(why) => return Some(Err(why.clone())),
         };
         let (start, lookups) = (clock::timer_now(), source.looked_up.len());
-        let outcome = source.decode(id, part, record);
+        let outcome = source.decode(id, part, data, header);
         if source.looked_up.len() > lookups || outcome.is_err() {
             self.lookup_time += clock::timer_now() - start;
         }
@@ -125,16 +156,20 @@ impl Decoding {
         })
     }
 
-    /// Adds `decoded` to the JSON of a record that has a schema id, and returns the added size.
+    /// Adds `decoded` to the JSON of a record that can be decoded, and returns the added size.
     pub(super) fn add_to(&mut self, shown: &mut Value, record: &RecordView<'_>) -> usize {
         let mut bytes = 0;
         for part in Part::BOTH {
             let Some(outcome) = self.decode(part, record) else { continue };
             shown["decoded"][part.name()] = match outcome {
-                Ok((text, id)) => {
-                    bytes += text.len();
+                Ok((decoded, Some(id))) => {
+                    bytes += decoded.text().len();
                     let schema = self.source.as_mut().ok().map(|it| it.describe(id, part));
-                    json!({"json": text, "schema": schema})
+                    json!({"json": decoded.text(), "schema": schema})
+                }
+                Ok((decoded, None)) => {
+                    bytes += decoded.text().len();
+                    json!({ "text": decoded.text() })
                 }
                 Err(why) => {
                     bytes += why.len();
@@ -177,7 +212,8 @@ impl Source {
         &mut self,
         id: SchemaId,
         part: Part,
-        record: &RecordView<'_>,
+        data: &[u8],
+        header: Option<HeaderRef<'_>>,
     ) -> Result<Option<Outcome>, RegistryError> {
         let is_key = part == Part::Key;
         let is_new = !self.looked_up.contains(&(id, is_key));
@@ -187,15 +223,14 @@ impl Source {
             }
             self.looked_up.insert((id, is_key));
         }
-        let data = part.of(record).unwrap_or_default();
-        Ok(Some(match self.decoder.decode(&self.topic, is_key, data, record.headers())? {
+        Ok(Some(match self.decoder.decode(&self.topic, is_key, data, header.into_iter())? {
             Decoded::NoSchema => return Ok(None),
             Decoded::Json { text, .. } if text.len() > JSON_BYTES_MAX => Err(format!(
                 "its JSON has {} bytes, and the console shows at most {JSON_BYTES_MAX}. Use gofka \
                  consume --decode",
                 text.len()
             )),
-            Decoded::Json { id, text } => Ok((text, id)),
+            Decoded::Json { id, text } => Ok((gofka_filter::Decoded::Json(text), Some(id))),
             Decoded::Failed(why) => Err(why),
             Decoded::UnknownId(why) => {
                 self.unknown_counts[part as usize] += usize::from(is_new);

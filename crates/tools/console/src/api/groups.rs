@@ -71,13 +71,37 @@ pub(crate) struct ResetOffsets {
     group: String,
     /// `None` means all topics for which the group has offsets.
     topic: Option<String>,
+    /// `None` means all partitions of `topic`.
+    partition: Option<i32>,
     /// A position as `gofka group reset --to` takes it.
+    #[serde(default)]
     to: String,
+    /// The distance from the committed offsets, instead of `to`.
+    shift_by: Option<i64>,
     /// The topic, partition and new offset of each row of a preview. They replace `topic` and `to`,
     /// because a position such as `-100` moves after the preview.
     offsets: Option<Vec<(String, i32, i64)>>,
     #[serde(default)]
     dry_run: bool,
+}
+
+impl ResetOffsets {
+    fn goal(&self) -> Result<reset::Goal> {
+        if self.partition.is_some() && self.topic.is_none() {
+            return Err(invalid("a partition needs its topic"));
+        }
+
+        match (self.to.trim(), self.shift_by) {
+            ("", Some(distance)) => Ok(reset::Goal::Shift(distance)),
+            ("", None) | (_, Some(_)) => Err(invalid("give either a new position or a shift")),
+            (to, None) if reset::looks_like_shift(to) => {
+                Err(invalid(format!("{to} is no position; enter it as the shift")))
+            }
+            (to, None) => {
+                to.parse().map(reset::Goal::Position).map_err(|why| invalid(format!("to: {why}")))
+            }
+        }
+    }
 }
 
 impl Change for ResetOffsets {
@@ -88,7 +112,10 @@ impl Change for ResetOffsets {
             return format!("reset the offsets of group {} to {offsets:?}", self.group);
         }
         let topics = self.topic.as_ref().map_or("all topics".into(), |it| format!("topic {it}"));
-        format!("reset the offsets of group {} in {topics} to {}", self.group, self.to)
+        let partition = self.partition.map(|index| format!("partition {index} of "));
+        let partition = partition.unwrap_or_default();
+        let goal = self.shift_by.map_or(format!("to {}", self.to), |shift| format!("by {shift}"));
+        format!("reset the offsets of group {} in {partition}{topics} {goal}", self.group)
     }
 
     fn is_preview(&self) -> bool {
@@ -97,11 +124,11 @@ impl Change for ResetOffsets {
 
     fn apply(self, settings: &ClientSettings) -> Result<Value> {
         let Some(rows) = self.offsets else {
-            let to = self.to.trim().parse().map_err(|why| invalid(format!("to: {why}")))?;
+            let to = self.goal()?;
+            let partitions = self.partition.into_iter().collect();
             let topics = self.topic.into_iter().collect();
             let Self { group, dry_run, .. } = self;
-            let reset =
-                reset::Reset { group, topics, partitions: Vec::new(), to, share: false, dry_run };
+            let reset = reset::Reset { group, topics, partitions, to, share: false, dry_run };
             return Ok(reset.run(&mut settings.connect()?)?.to_json());
         };
         if rows.is_empty() || rows.iter().any(|(_, _, offset)| *offset < 0) {

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use gofka_admin::{OffsetSpec, Result};
+use gofka_filter::Decoder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::decoding::{Decoding, Schemas};
+use super::decoding::{Decoders, Decoding, Schemas};
 use super::paging::{self, Shown};
 use super::request::{ClientSettings, invalid};
 use super::scan::{Flow, Scan, Scanned, Sink};
@@ -35,6 +36,8 @@ pub(crate) struct PageQuery {
     before: Option<String>,
     /// The `newer` of another page, which replaces `from`.
     after: Option<String>,
+    key_as: Option<Decoder>,
+    value_as: Option<Decoder>,
 }
 
 /// Parses the `from` of a request.
@@ -59,7 +62,9 @@ pub(crate) fn page(
         Some(OffsetSpec::Last(last)) => OffsetSpec::Last(last.min(count as i64)),
         Some(other) => other,
     };
-    let mut scan = Scan::new(settings, schemas, &query.topic, query.partition)?;
+    let decoders = Decoders { key: query.key_as, value: query.value_as };
+    let decoding = Decoding::new(schemas, &query.topic, decoders);
+    let mut scan = Scan::new(settings, decoding, &query.topic, query.partition)?;
     scan.start_at(OffsetSpec::Beginning)?;
     let whole = scan.ranges.clone();
     match (&query.before, &query.after) {

@@ -4,6 +4,7 @@
 use gofka_admin::Result;
 use gofka_auth::authorizer::Operation::{self, Alter, AlterConfigs, Create, Delete, Read, Write};
 use gofka_client::{Target, group_id, topic};
+use gofka_core::error::ErrorCode;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{
     DescribeClusterRequest, DescribeGroupsRequest, DescribeGroupsResponse, MetadataRequest,
@@ -43,7 +44,12 @@ pub(crate) fn denied(settings: &ClientSettings, subject: &Subject) -> Result<Val
             |it: &DescribeGroupsResponse| it.groups.iter().map(|it| it.error_code).collect();
         // Version 5 also responds for the groups of other types.
         let groups = client.send(Target::Group(group), 5, &request, codes)?.groups;
-        let lacks = |operation| groups.iter().any(|it| lacks(it.authorized_operations, operation));
+        let lacks = |operation| {
+            groups.iter().any(|group| {
+                group.error_code == ErrorCode::GroupAuthorizationFailed.code()
+                    || lacks(group.authorized_operations, operation)
+            })
+        };
         actions.extend([("group-read", lacks(Read)), ("group-delete", lacks(Delete))]);
     } else {
         let named =
@@ -55,7 +61,10 @@ pub(crate) fn denied(settings: &ClientSettings, subject: &Subject) -> Result<Val
         let topics = client.any().call(12, &request)?.topics;
         let all_lack = |operation| {
             !topics.is_empty()
-                && topics.iter().all(|it| lacks(it.topic_authorized_operations, operation))
+                && topics.iter().all(|topic| {
+                    topic.error_code == ErrorCode::TopicAuthorizationFailed.code()
+                        || lacks(topic.topic_authorized_operations, operation)
+                })
         };
         actions.extend([
             ("topic-create", lacks(cluster, Create) && all_lack(Create)),

@@ -17,7 +17,7 @@ use gofka_core::record::{BatchHeader, RecordView, RecordWalk};
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use serde_json::{Value, json};
 
-use super::decoding::{Decoding, Schemas};
+use super::decoding::Decoding;
 use super::request::{ClientSettings, invalid, one_topic, remove_unreadable, silent_nodes};
 use super::unavailable;
 
@@ -41,9 +41,9 @@ pub(super) type Ranges = BTreeMap<i32, Range<i64>>;
 
 /// One record of a scan.
 pub(super) struct Scanned<'a> {
-    topic: &'a str,
+    pub(super) topic: &'a str,
     pub(super) partition: i32,
-    header: &'a BatchHeader,
+    pub(super) header: &'a BatchHeader,
     pub(super) record: RecordView<'a>,
 }
 
@@ -92,6 +92,11 @@ pub(super) trait Sink {
         true
     }
 
+    /// Whether a single record can take so long that the deadline is checked after each.
+    fn is_slow(&self) -> bool {
+        false
+    }
+
     fn take(&mut self, record: &Scanned<'_>, decoding: &mut Decoding) -> Flow;
 }
 
@@ -116,7 +121,7 @@ impl Scan {
     /// Prepares a scan of one partition or of all. Fails if none of them can be read.
     pub(super) fn new(
         settings: &ClientSettings,
-        schemas: Schemas,
+        decoding: Decoding,
         name: &str,
         partition: Option<i32>,
     ) -> Result<Self> {
@@ -131,7 +136,6 @@ impl Scan {
             return fail!("partition {name}-{index} cannot be read: {why}");
         }
         let (ranges, open) = (Ranges::new(), Vec::new());
-        let decoding = Decoding::new(schemas, name);
         Ok(Self { client, topic, ranges, unreadable, open, bytes: 0, turn: 0, decoding })
     }
 
@@ -191,7 +195,7 @@ impl Scan {
                     Flow::Stop => return Ok(false),
                 }
                 // Decoding one batch can take much longer than reading it.
-                if decoding.is_in_use && decoding.is_past(deadline) {
+                if (decoding.is_in_use || sink.is_slow()) && decoding.is_past(deadline) {
                     return Ok(false);
                 }
             }

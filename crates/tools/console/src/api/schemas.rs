@@ -5,17 +5,11 @@
 
 use std::collections::HashSet;
 
-use gofka_admin::registry::sample::check_not_sample;
 use gofka_admin::registry::{
-    LineKind, Reference, Registry, RegistryError, Version, about, context_of, diff, escape,
+    LineKind, Reference, Registry, RegistryError, Version, context_of, diff,
 };
-use gofka_admin::{Error, Result};
-use gofka_core::error::ErrorCode;
-use gofka_schema::Format;
 use serde::Deserialize;
 use serde_json::{Value, json};
-
-use super::request::{Change, ClientSettings, invalid};
 
 /// Why a node without a registry shows no schemas.
 pub(crate) const DISABLED: &str = "the schema registry is disabled on this node, because it has \
@@ -102,43 +96,6 @@ fn compatibility(registry: &Registry, subject: &str) -> Result<Option<String>, R
     match registry.compatibility(Some(subject)) {
         Err(error) if error.status() == Some(403) => Ok(None),
         level => level.map(Some),
-    }
-}
-
-/// Registers a schema without references. The response has its `id`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Register {
-    subject: String,
-    format: String,
-    schema: String,
-}
-
-impl Change for Register {
-    const BODY_BYTES_MAX: usize = 3 << 20;
-
-    fn describe(&self) -> String {
-        format!("register a schema under subject {}", self.subject)
-    }
-
-    fn apply(self, _: &ClientSettings) -> Result<Value> {
-        Err(invalid(DISABLED))
-    }
-
-    fn apply_with(self, _: &ClientSettings, registry: &Registry) -> Result<Value> {
-        let format = Format::from_name(&self.format);
-        let format = format.ok_or_else(|| invalid("format must be AVRO, PROTOBUF or JSON"))?;
-        check_not_sample(format, &self.schema).map_err(invalid)?;
-        let body = json!({"schemaType": format.name(), "schema": self.schema});
-        let target = format!("/subjects/{}/versions", escape(&self.subject));
-        let registered = registry.call::<Value>("POST", &target, Some(&body)).map_err(|error| {
-            match (error.status(), about(&self.subject)(error)) {
-                (Some(403), why) => Error::new(ErrorCode::TopicAuthorizationFailed, why),
-                (Some(..500), why) => invalid(why),
-                (_, why) => why.into(),
-            }
-        })?;
-        Ok(json!({"id": registered["id"], "version": registered["version"]}))
     }
 }
 

@@ -8,157 +8,44 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use gofka_admin::{OffsetSpec, Result};
-use gofka_core::record::RecordView;
-use gofka_core::text_search::TextSearch;
-use serde::{Deserialize, Serialize};
+use gofka_filter::Decoder;
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::decoding::{Decoding, Part, Schemas};
+use super::decoding::{Decoders, Decoding, Schemas};
+use super::matcher::{Matcher, TextFilter};
 use super::messages::{RECORDS_MAX, RESPONSE_BYTES_MAX, by_time, limited, position};
 use super::request::{ClientSettings, invalid};
 use super::scan::{Flow, Ranges, Scan, Scanned, Sink};
 
 /// How long one step scans.
 const STEP_TIME: Duration = Duration::from_secs(1);
-/// The maximum size of a search text.
-const TEXT_BYTES_MAX: usize = 1_000;
-/// Separates a header's name from its value in a search text.
-const HEADER_SEPARATOR: char = '=';
-
-/// The part of a record that is searched.
-#[derive(Clone, Copy, Default, Deserialize, PartialEq, Eq)]
-#[serde(rename_all = "lowercase")]
-enum Field {
-    #[default]
-    Any,
-    Key,
-    Value,
-    /// Each header is searched as `NAME=VALUE`.
-    Header,
-}
-
-impl Field {
-    /// The parts that are searched both as bytes and as decoded JSON.
-    const fn parts(self) -> &'static [Part] {
-        match self {
-            Self::Any => &Part::BOTH,
-            Self::Key => &[Part::Key],
-            Self::Value => &[Part::Value],
-            Self::Header => &[],
-        }
-    }
-}
-
-/// The records that did not match as bytes, and whose JSON could not be searched.
-#[derive(Default, Serialize)]
-struct Undecoded {
-    count: usize,
-    /// Why the first of them could not be decoded.
-    reason: Option<String>,
-}
-
-/// Selects the records that contain a text.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Filter {
-    text: String,
-    #[serde(default)]
-    field: Field,
-    #[serde(default)]
-    match_case: bool,
-}
-
-/// A [`Filter`] that is ready for use.
-struct Matcher {
-    search: TextSearch,
-    field: Field,
-    /// The text may span a header's name and value, which are not adjacent in a batch.
-    may_span_header: bool,
-    /// The header that is being searched. The buffer is reused.
-    header: Vec<u8>,
-    undecoded: Undecoded,
-}
-
-impl Matcher {
-    fn new(filter: &Filter) -> Result<Self> {
-        let Filter { text, field, match_case } = filter;
-        if text.is_empty() || text.len() > TEXT_BYTES_MAX {
-            return Err(invalid(format!("the search text must have 1 to {TEXT_BYTES_MAX} bytes")));
-        }
-        let may_span_header =
-            matches!(field, Field::Any | Field::Header) && text.contains(HEADER_SEPARATOR);
-        let search = TextSearch::new(text, *match_case);
-        let (header, undecoded) = Default::default();
-        Ok(Self { search, field: *field, may_span_header, header, undecoded })
-    }
-
-    /// Whether any of a batch's `count` records can match. Most batches do not contain the text at
-    /// all, which one pass over their bytes shows. That says nothing about decoded JSON.
-    fn may_match_in(&mut self, records: &[u8], count: i32, decoding: &Decoding) -> bool {
-        self.may_span_header
-            || self.search.is_in(records)
-            || (self.field != Field::Header && decoding.may_apply_to(records, count))
-    }
-
-    fn matches(&mut self, record: &RecordView<'_>, decoding: &mut Decoding) -> bool {
-        self.matches_bytes(record) || (decoding.has_registry && self.matches_json(record, decoding))
-    }
-
-    fn matches_json(&mut self, record: &RecordView<'_>, decoding: &mut Decoding) -> bool {
-        let mut failure = None;
-        for part in self.field.parts() {
-            match decoding.decode(*part, record) {
-                Some(Ok((json, _))) if self.search.is_in(json.as_bytes()) => return true,
-                Some(Err(why)) => failure = Some(why),
-                Some(Ok(_)) | None => {}
-            }
-        }
-        if let Some(why) = failure {
-            self.undecoded.count += 1;
-            self.undecoded.reason.get_or_insert(why);
-        }
-        false
-    }
-
-    fn matches_bytes(&mut self, record: &RecordView<'_>) -> bool {
-        let Self { search, field, header, .. } = self;
-        if field.parts().iter().filter_map(|part| part.of(record)).any(|data| search.is_in(data)) {
-            return true;
-        }
-        matches!(field, Field::Any | Field::Header)
-            && record.headers().any(|(name, value)| {
-                header.clear();
-                header.extend_from_slice(name);
-                header.push(HEADER_SEPARATOR as u8);
-                header.extend_from_slice(value.unwrap_or_default());
-                search.is_in(header)
-            })
-    }
-}
 
 /// Collects matching records until the response is full.
 struct Matches {
-    /// `None` accepts every record.
-    matcher: Option<Matcher>,
+    matcher: Matcher,
     count_max: usize,
     records: Vec<Value>,
     bytes: usize,
 }
 
 impl Matches {
-    fn new(filter: Option<&Filter>, count_max: usize) -> Result<Self> {
-        let matcher = filter.map(Matcher::new).transpose()?;
-        Ok(Self { matcher, count_max, records: Vec::new(), bytes: 0 })
+    fn new(matcher: Matcher, count_max: usize) -> Self {
+        Self { matcher, count_max, records: Vec::new(), bytes: 0 }
     }
 }
 
 impl Sink for Matches {
     fn wants_batch(&mut self, records: &[u8], count: i32, decoding: &Decoding) -> bool {
-        self.matcher.as_mut().is_none_or(|matcher| matcher.may_match_in(records, count, decoding))
+        self.matcher.may_match_in(records, count, decoding)
+    }
+
+    fn is_slow(&self) -> bool {
+        self.matcher.has_expression()
     }
 
     fn take(&mut self, scanned: &Scanned<'_>, decoding: &mut Decoding) -> Flow {
-        if self.matcher.as_mut().is_some_and(|it| !it.matches(&scanned.record, decoding)) {
+        if !self.matcher.matches(scanned, decoding) {
             return Flow::Continue;
         }
         let (record, bytes) = scanned.to_json(decoding);
@@ -177,7 +64,11 @@ pub(crate) struct Search {
     partition: Option<i32>,
     /// Where the first step starts; by default at the beginning.
     from: Option<String>,
-    filter: Filter,
+    filter: Option<TextFilter>,
+    #[serde(rename = "where")]
+    expression: Option<String>,
+    key_as: Option<Decoder>,
+    value_as: Option<Decoder>,
     /// The step ends after this many matches.
     count: Option<usize>,
     /// The `cursor` of the previous step's response.
@@ -188,8 +79,15 @@ pub(crate) struct Search {
 /// `null` when the search is complete. `scanned` and `remaining` count offsets.
 pub(crate) fn search(settings: &ClientSettings, schemas: Schemas, step: Search) -> Result<Value> {
     let from = step.from.as_deref().map_or(Ok(OffsetSpec::Beginning), position)?;
-    let mut matches = Matches::new(Some(&step.filter), limited(step.count))?;
-    let mut scan = Scan::new(settings, schemas, &step.topic, step.partition)?;
+    let matcher = Matcher::new(step.filter.as_ref(), step.expression.as_deref())?;
+    if matcher.accepts_all() {
+        return Err(invalid("a search needs a text in `filter`, or an expression in `where`"));
+    }
+
+    let mut matches = Matches::new(matcher, limited(step.count));
+    let decoders = Decoders { key: step.key_as, value: step.value_as };
+    let decoding = Decoding::new(schemas, &step.topic, decoders);
+    let mut scan = Scan::new(settings, decoding, &step.topic, step.partition)?;
     match step.cursor {
         Some(ranges) => scan.ranges = ranges,
         None => scan.start_at(from)?,
@@ -199,16 +97,15 @@ pub(crate) fn search(settings: &ClientSettings, schemas: Schemas, step: Search) 
     scan.unreadable.retain(|index, _| !is_finished(index));
     let before = scan.remaining();
     let is_complete = scan.run(&mut matches, STEP_TIME)?;
-    Ok(json!({
+    Ok(matches.matcher.report(json!({
         "records": by_time(matches.records),
         "cursor": (!is_complete).then_some(&scan.ranges),
         "scanned": before - scan.remaining(),
-        "undecoded": matches.matcher.map(|it| it.undecoded).unwrap_or_default(),
         "scanned_bytes": scan.bytes,
         "remaining": scan.remaining(),
         "open": scan.open,
         "unreadable": scan.unreadable,
-    }))
+    })))
 }
 
 /// One step of following a topic.
@@ -217,7 +114,11 @@ pub(crate) fn search(settings: &ClientSettings, schemas: Schemas, step: Search) 
 pub(crate) struct Follow {
     topic: String,
     partition: Option<i32>,
-    filter: Option<Filter>,
+    filter: Option<TextFilter>,
+    #[serde(rename = "where")]
+    expression: Option<String>,
+    key_as: Option<Decoder>,
+    value_as: Option<Decoder>,
     /// The `cursor` of the previous step's response: the next offset of each partition, or `null`
     /// for one that has never been readable. The first step only finds the end offsets.
     cursor: Option<BTreeMap<i32, Option<i64>>>,
@@ -230,8 +131,11 @@ pub(crate) struct Follow {
 /// The records that have been committed since the previous step. Without a filter, only the newest
 /// are returned if there are too many, and `skipped` counts the offsets of the others.
 pub(crate) fn follow(settings: &ClientSettings, schemas: Schemas, step: Follow) -> Result<Value> {
-    let mut matches = Matches::new(step.filter.as_ref(), RECORDS_MAX)?;
-    let mut scan = Scan::new(settings, schemas, &step.topic, step.partition)?;
+    let matcher = Matcher::new(step.filter.as_ref(), step.expression.as_deref())?;
+    let mut matches = Matches::new(matcher, RECORDS_MAX);
+    let decoders = Decoders { key: step.key_as, value: step.value_as };
+    let decoding = Decoding::new(schemas, &step.topic, decoders);
+    let mut scan = Scan::new(settings, decoding, &step.topic, step.partition)?;
     scan.turn = step.turn;
     scan.start_at(OffsetSpec::End)?;
     if let Some(cursor) = &step.cursor {
@@ -243,7 +147,7 @@ pub(crate) fn follow(settings: &ClientSettings, schemas: Schemas, step: Follow) 
         }
     }
     let before = scan.remaining();
-    if step.filter.is_none() && before > RECORDS_MAX as i64 {
+    if matches.matcher.accepts_all() && before > RECORDS_MAX as i64 {
         let busy = scan.ranges.values().filter(|range| !range.is_empty()).count();
         let share = (RECORDS_MAX / busy).max(1) as i64;
         for range in scan.ranges.values_mut() {
@@ -257,13 +161,12 @@ pub(crate) fn follow(settings: &ClientSettings, schemas: Schemas, step: Follow) 
     for index in scan.unreadable.keys() {
         cursor.entry(*index).or_default();
     }
-    Ok(json!({
+    Ok(matches.matcher.report(json!({
         "records": by_time(matches.records),
         "cursor": cursor,
         "skipped": skipped,
-        "undecoded": matches.matcher.map(|it| it.undecoded).unwrap_or_default(),
         "remaining": scan.remaining(),
         "open": scan.open,
         "unreadable": scan.unreadable,
-    }))
+    })))
 }

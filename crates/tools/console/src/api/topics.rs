@@ -1,10 +1,10 @@
-//! The console's topic list and topic page, and the changes that create, grow and delete topics.
+//! The console's topic list and topic page, and the changes that create, empty or delete topics.
 
 use std::collections::BTreeMap;
 
 use gofka_admin::log_dirs::{LogDirs, SHORT_WAIT};
 use gofka_admin::storage::Stored;
-use gofka_admin::{OffsetSpec, Result, clock, mirror_copies, offsets, topics};
+use gofka_admin::{OffsetSpec, Result, clock, mirror_copies, offsets, topics, trim};
 use gofka_client::blocking::Client;
 use gofka_client::{Offsets, name_of, text};
 use gofka_core::config::units;
@@ -158,6 +158,73 @@ impl Change for AddPartitions {
     }
 }
 
+/// Deletes a topic's records and keeps the topic. The response has the number of `messages`, and
+/// the new start `offsets` by partition.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EmptyTopic {
+    name: String,
+    /// Those of a preview, so that later records stay. By default, they are the end offsets.
+    offsets: Option<BTreeMap<i32, i64>>,
+    #[serde(default)]
+    dry_run: bool,
+}
+
+impl Change for EmptyTopic {
+    const BODY_BYTES_MAX: usize = 1 << 20;
+
+    fn describe(&self) -> String {
+        format!("delete all records of topic {}", self.name)
+    }
+
+    fn is_preview(&self) -> bool {
+        self.dry_run
+    }
+
+    fn apply(self, settings: &ClientSettings) -> Result<Value> {
+        if has_cluster_state(&self.name) {
+            let why =
+                "the console empties no internal topic, because the cluster's own state is in it";
+            return Err(invalid(why));
+        }
+
+        let mut client = settings.connect()?;
+        let topics = [one_topic(&mut client, &self.name)?];
+        // Without the permission for the settings, the broker's refusal says the same later.
+        let rows = settings::of_topic(&mut client, &self.name).unwrap_or_default();
+        let is_only_compacted =
+            |row: &Value| row["setting"] == "cleanup.policy" && row["value"] == "compact";
+        if rows.as_array().is_some_and(|rows| rows.iter().any(is_only_compacted)) {
+            let why = "the topic is only compacted; first set its cleanup.policy to compact,delete";
+            return Err(invalid(why));
+        }
+
+        let starts = offsets::resolve(&mut client, &topics, OffsetSpec::Beginning)?;
+        let mut ends = offsets::resolve(&mut client, &topics, OffsetSpec::End)?;
+
+        let mut messages = 0;
+        let mut new_starts = BTreeMap::new();
+        for (partition, end) in &mut ends {
+            let start = starts.get(partition).copied().unwrap_or(0);
+            if let Some(previewed) = &self.offsets {
+                *end =
+                    previewed.get(&partition.1).map_or(start, |offset| *offset.min(end)).max(start);
+            }
+            messages += *end - start;
+            new_starts.insert(partition.1, *end);
+        }
+
+        if !self.dry_run && messages > 0 {
+            trim::delete_before(&mut client, &topics, &ends)?;
+        }
+        Ok(json!({"messages": messages, "offsets": new_starts}))
+    }
+}
+
+fn has_cluster_state(topic: &str) -> bool {
+    topic_name::is_internal(topic) || topic == topic_name::SCHEMAS
+}
+
 /// Deletes a topic and its records.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -171,7 +238,7 @@ impl Change for DeleteTopic {
     }
 
     fn apply(self, settings: &ClientSettings) -> Result<Value> {
-        if topic_name::is_internal(&self.name) || self.name == topic_name::SCHEMAS {
+        if has_cluster_state(&self.name) {
             let why = "the console deletes no internal topic, because the cluster's own state is \
                        in it; if you must, use gofka topic delete";
             return Err(invalid(why));

@@ -1,28 +1,39 @@
-//! `gofka consume --decode`: writes records whose keys and values are decoded to JSON.
+//! Writes the records of `gofka consume` that match its filter, with decoded keys and values.
 //!
-//! Data that cannot be decoded is written as it is without `--decode`, and is reported.
+//! Data that cannot be decoded is written as it is, and is reported.
 
-use gofka_admin::fail;
+use std::io::IsTerminal as _;
+
 use gofka_admin::record_json::{Data, Record};
-use gofka_admin::registry::{Decoded, Decoder, Registry, guid_text};
+use gofka_admin::registry::guid_text;
+use gofka_admin::{Result, fail};
+use gofka_filter::{Decoded, Decoder};
 use gofka_schema::framing::SchemaId;
-use rdkafka::message::{BorrowedHeaders, BorrowedMessage, Headers as _, Message, OwnedMessage};
+use rdkafka::message::{BorrowedHeaders, BorrowedMessage, Message, OwnedMessage};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
-use crate::record_format::{self, Part, RecordFormat};
+use super::parts::{Outcome, Part, Parts};
+use super::selection::Selection;
+use crate::record_format::{self, RecordFormat};
 use crate::{Stop, say};
 
 /// After this many records that cannot be decoded, the others are only counted.
 const REPORTS_MAX: u64 = 10;
 
-/// Decodes and writes records.
+/// Selects, decodes and writes records.
 pub(crate) struct Decoding {
-    decoder: Decoder,
+    parts: Parts,
+    /// Whether data with a schema id is written as JSON.
+    shows_schemas: bool,
+    pub(super) selection: Option<Selection>,
+    /// What is written for a null key or value.
+    pub(super) null: Vec<u8>,
     /// The number of keys and values that could not be decoded.
     failures: u64,
     has_reported_binary_key: bool,
+    may_suggest_decode: bool,
 }
 
 /// A line of `--output json`: a [`Record`] whose key and value may be any JSON.
@@ -35,14 +46,33 @@ struct DecodedRecord<'a, H> {
     key: Box<RawValue>,
     value: Box<RawValue>,
     headers: H,
-    /// `key_schema_id` or `key_error`, and the same for the value.
+    /// `key_schema_id`, `key_decoded` or `key_error`, and the same for the value.
     #[serde(flatten)]
     outcomes: Map<String, Value>,
 }
 
 impl Decoding {
-    pub(crate) fn new(registry: Registry) -> Self {
-        Self { decoder: Decoder::new(registry), failures: 0, has_reported_binary_key: false }
+    pub(super) fn new(mut parts: Parts, shows_schemas: bool) -> Result<Self> {
+        if shows_schemas {
+            parts.schemas()?;
+        }
+
+        Ok(Self {
+            parts,
+            shows_schemas,
+            selection: None,
+            null: Vec::new(),
+            failures: 0,
+            has_reported_binary_key: false,
+            may_suggest_decode: std::io::stdout().is_terminal(),
+        })
+    }
+
+    pub(super) fn matches(&mut self, record: &BorrowedMessage<'_>) -> Result<bool> {
+        match &mut self.selection {
+            Some(selection) => selection.matches(&mut self.parts, record),
+            None => Ok(true),
+        }
     }
 
     /// Writes one record. Fails without writing it if the registry is unavailable.
@@ -52,21 +82,18 @@ impl Decoding {
         out: &mut Vec<u8>,
         record: &BorrowedMessage<'_>,
     ) -> Result<(), Stop> {
-        let has = |wanted: &[Part]| match shape {
-            RecordFormat::Json | RecordFormat::Console(_) => true,
-            RecordFormat::Raw | RecordFormat::Hex => wanted.contains(&Part::Value),
-            RecordFormat::Template(parts) => parts.iter().any(|part| wanted.contains(part)),
-        };
-        let shows_key = has(&[Part::Key, Part::KeyLength]);
-        let shows_value = has(&[Part::Value, Part::ValueLength, Part::ValueLengthBinary]);
-        let key = self.decode(record, true, record.key().filter(|_| shows_key))?;
-        let value = self.decode(record, false, record.payload().filter(|_| shows_value))?;
+        let key = self.decode(shape, Part::Key, record)?;
+        let value = self.decode(shape, Part::Value, record)?;
+        if matches!((&key, &value), (Outcome::Plain, Outcome::Plain)) {
+            return Ok(shape.write(out, record, &self.null)?);
+        }
         if *shape == RecordFormat::Json {
-            return write_json(out, record, key, value)
+            return write_json(out, record, [key, value], &self.parts)
                 .map_err(|error| Stop::from(format!("cannot write a record as JSON: {error}")));
         }
-        let bytes = |decoded: Decoded, data: Option<&[u8]>| match decoded {
-            Decoded::Json { text, .. } => Some(text.into_bytes()),
+
+        let bytes = |outcome: Outcome, data: Option<&[u8]>| match outcome {
+            Outcome::Decoded(decoded, _) => Some(decoded.text().into()),
             _ => data.map(<[u8]>::to_vec),
         };
         let shown = OwnedMessage::new(
@@ -78,7 +105,7 @@ impl Decoding {
             record.offset(),
             record.headers().map(BorrowedHeaders::detach),
         );
-        Ok(shape.write(out, &shown)?)
+        Ok(shape.write(out, &shown, &self.null)?)
     }
 
     /// Fails if any key or value could not be decoded.
@@ -93,66 +120,90 @@ impl Decoding {
 
     fn decode(
         &mut self,
+        shape: &RecordFormat,
+        part: Part,
         record: &BorrowedMessage<'_>,
-        is_key: bool,
-        data: Option<&[u8]>,
-    ) -> Result<Decoded, String> {
-        let Some(data) = data else { return Ok(Decoded::NoSchema) };
-        let (topic, part) = (record.topic(), if is_key { "key" } else { "value" });
-        let headers = record.headers().into_iter().flat_map(|headers| headers.iter());
-        let headers = headers.map(|header| (header.key.as_bytes(), header.value));
-        let failed = |why: &dyn std::fmt::Display| {
-            let (partition, offset) = (record.partition(), record.offset());
-            format!("cannot decode the {part} at offset {offset} of {topic}-{partition}: {why}")
-        };
-        let decoded = self.decoder.decode(topic, is_key, data, headers);
-        let decoded = decoded.map_err(|why| failed(&why))?;
-        match &decoded {
-            Decoded::Json { .. } | Decoded::NoSchema => {}
+    ) -> Result<Outcome> {
+        if !is_shown(shape, part) {
+            return Ok(Outcome::Plain);
+        }
+        if !self.shows_schemas && self.parts.decoder(part).is_none() {
+            if self.parts.has_used_schemas() && std::mem::take(&mut self.may_suggest_decode) {
+                say("gofka: records with a schema are printed as bytes; add --decode to read them");
+            }
+            return Ok(Outcome::Plain);
+        }
+
+        let outcome = self.parts.decode(part, record)?;
+        match &outcome {
+            Outcome::Decoded(..) | Outcome::Plain => {}
             // Binary keys are common, and some of them start like a schema id.
-            Decoded::UnknownId(why) if is_key => {
+            Outcome::UnknownId(why) if part == Part::Key => {
                 if !std::mem::replace(&mut self.has_reported_binary_key, true) {
-                    say(&format!("gofka: {} (only the first such key is reported)", failed(why)));
+                    let failure = part.failure(record, why);
+                    say(&format!("gofka: {failure} (only the first such key is reported)"));
                 }
             }
-            Decoded::UnknownId(why) | Decoded::Failed(why) => {
+            Outcome::UnknownId(why) | Outcome::Failed(why) => {
                 self.failures += 1;
                 let last =
                     if self.failures == REPORTS_MAX { " (no more are reported)" } else { "" };
                 if self.failures <= REPORTS_MAX {
-                    say(&format!("gofka: {}{last}", failed(why)));
+                    say(&format!("gofka: {}{last}", part.failure(record, why)));
                 }
             }
         }
-        Ok(decoded)
+        Ok(outcome)
+    }
+}
+
+fn is_shown(shape: &RecordFormat, part: Part) -> bool {
+    use record_format::Part::{Key, KeyLength, Value, ValueLength, ValueLengthBinary};
+
+    match shape {
+        RecordFormat::Json | RecordFormat::Console(_) => true,
+        RecordFormat::Raw | RecordFormat::Hex => part == Part::Value,
+        RecordFormat::Template(pieces) => pieces.iter().any(|piece| match part {
+            Part::Key => matches!(piece, Key | KeyLength),
+            Part::Value => matches!(piece, Value | ValueLength | ValueLengthBinary),
+        }),
     }
 }
 
 fn write_json(
     out: &mut Vec<u8>,
     record: &impl Message,
-    decoded_key: Decoded,
-    decoded_value: Decoded,
+    [decoded_key, decoded_value]: [Outcome; 2],
+    parts: &Parts,
 ) -> serde_json::Result<()> {
     let Record { partition, offset, timestamp, key, value, headers, .. } =
         record_format::json(record);
     let mut outcomes = Map::new();
-    let mut field = |name: &str, decoded: Decoded, data: Option<Data<'_>>| match decoded {
-        Decoded::Json { id, text } => {
-            let id = match id {
-                SchemaId::Id(id) => id.into(),
-                SchemaId::Guid(guid) => guid_text(guid).into(),
-            };
-            outcomes.insert(format!("{name}_schema_id"), id);
-            RawValue::from_string(text)
+    let mut field = |part: Part, decoded: Outcome, data: Option<Data<'_>>| match decoded {
+        Outcome::Decoded(decoded, id) => {
+            if let Some(id) = id {
+                let id = match id {
+                    SchemaId::Id(id) => id.into(),
+                    SchemaId::Guid(guid) => guid_text(guid).into(),
+                };
+                outcomes.insert(format!("{}_schema_id", part.name()), id);
+            } else if !matches!(parts.decoder(part), Some(Decoder::Text | Decoder::Json)) {
+                // `gofka produce` refuses this field, because it would write other bytes.
+                outcomes.insert(format!("{}_decoded", part.name()), true.into());
+            }
+            match decoded {
+                Decoded::Json(json) => RawValue::from_string(json),
+                Decoded::Text(text) => to_raw_value(&text),
+            }
         }
-        Decoded::UnknownId(why) | Decoded::Failed(why) => {
-            outcomes.insert(format!("{name}_error"), why.into());
+        Outcome::UnknownId(why) | Outcome::Failed(why) => {
+            outcomes.insert(format!("{}_error", part.name()), why.into());
             to_raw_value(&data)
         }
-        Decoded::NoSchema => to_raw_value(&data),
+        Outcome::Plain => to_raw_value(&data),
     };
-    let (key, value) = (field("key", decoded_key, key)?, field("value", decoded_value, value)?);
+    let (key, value) =
+        (field(Part::Key, decoded_key, key)?, field(Part::Value, decoded_value, value)?);
     let topic = record.topic();
     let line = DecodedRecord { topic, partition, offset, timestamp, key, value, headers, outcomes };
     serde_json::to_writer(&mut *out, &line)?;

@@ -4,15 +4,20 @@ mod blocker;
 mod committed;
 mod decode;
 mod errors;
+mod parts;
 pub(super) mod pattern;
 mod reader;
+mod selection;
 
 use std::time::Duration;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Parser, ValueEnum};
 use gofka_admin::offset_spec::{OFFSET_SPECS, any_offset, past_offset};
-use gofka_admin::{ConnectionSettings, OffsetSpec, Result, clock, offsets};
+use gofka_admin::{ConnectionSettings, OffsetSpec, Result, clock, fail, offsets};
 use gofka_client::blocking::Client;
+use gofka_client::name_of;
+use gofka_filter::Decoder;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use super::config;
@@ -22,7 +27,10 @@ use crate::registry_connection::RegistryFlag;
 use crate::{ClusterFlags, Stop};
 use committed::Committed;
 use decode::Decoding;
+use parts::Parts;
+use pattern::PatternSubscription;
 pub(super) use reader::Reader;
+use selection::Selection;
 
 /// Read records from topics
 ///
@@ -32,8 +40,23 @@ pub(super) use reader::Reader;
 #[derive(Parser, Debug)]
 pub(crate) struct ConsumeArgs {
     /// The topics to read
-    #[arg(value_name = "TOPIC", required = true)]
+    #[arg(value_name = "TOPIC", required_unless_present = "pattern")]
     topics: Vec<String>,
+    /// Read the topics whose whole name matches this Java regular expression, such as 'orders.*'
+    ///
+    /// Topics that are created later are read only with --group.
+    #[arg(long, value_name = "REGEX", conflicts_with = "topics")]
+    pattern: Option<String>,
+    /// Print only the records for which this expression is true, such as 'value.total > 100'
+    ///
+    /// The language is CEL. An expression sees key, value, headers, topic, partition, offset and
+    /// timestamp. A key or value that is JSON or has a schema has fields. Records that lack a field
+    /// do not match, and are counted. With --group, the group also passes the records that do not
+    /// match.
+    ///
+    /// Example: --where 'value.status == "failed" && headers.source == "web"'
+    #[arg(long = "where", value_name = "EXPRESSION")]
+    expression: Option<String>,
     /// The offset or time to start at
     #[arg(long, value_name = "POSITION", default_value = "beginning", long_help = OFFSET_SPECS,
           allow_hyphen_values = true)]
@@ -50,7 +73,7 @@ pub(crate) struct ConsumeArgs {
     #[arg(long, value_name = "DURATION", default_value = "90s")]
     #[arg(value_parser = gofka_core::time::parse_duration)]
     wait: Duration,
-    /// Stop after this number of records
+    /// Stop after printing this number of records
     #[arg(short = 'n', long, value_name = "N")]
     count: Option<u64>,
     /// Read only this partition; can be repeated
@@ -73,6 +96,19 @@ pub(crate) struct ConsumeArgs {
     /// command then reports it, and exits with code 1 at the end.
     #[arg(long)]
     decode: bool,
+    /// Decode keys from this format, for the output and for --where
+    ///
+    /// int and double are big-endian, as Java's serializers write them. json prints one line
+    /// without \u escapes. hex prints any bytes in hexadecimal. Data in another format is printed
+    /// unchanged; the command then reports it, and exits with code 1 at the end.
+    #[arg(long, value_name = "DECODER", value_parser = decoder(), ignore_case = true)]
+    key_as: Option<Decoder>,
+    /// Decode values from this format, like --key-as
+    #[arg(long, value_name = "DECODER", value_parser = decoder(), ignore_case = true)]
+    value_as: Option<Decoder>,
+    /// Print this text for a key or value that is null [default: nothing, as for an empty one]
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    null: Option<String>,
     #[command(flatten)]
     registry: RegistryFlag,
     /// Set a librdkafka property; can be repeated
@@ -96,24 +132,56 @@ fn template_shape(text: &str) -> Result<RecordFormat> {
     Ok(template(text).map(RecordFormat::Template)?)
 }
 
+fn decoder() -> impl TypedValueParser<Value = Decoder> {
+    PossibleValuesParser::new(Decoder::NAMES).try_map(|name| name.parse::<Decoder>())
+}
+
 impl ConsumeArgs {
-    pub(crate) fn run(self) -> Result<(), Stop> {
+    pub(crate) fn run(mut self) -> Result<(), Stop> {
         if self.group.is_some() && !matches!(self.from, OffsetSpec::Beginning | OffsetSpec::End) {
             let why = "with --group, --from must be beginning or end, because a group resumes from \
                        its committed offsets; use gofka group reset to change them";
             return Err(Stop::from(why));
         }
+        if self.null.is_some() && matches!(self.output, Format::Json) {
+            return fail!("--null does not apply to --output json, which writes null as null");
+        }
+        let selection =
+            self.expression.as_ref().map(|text| Selection::new(text, self.to.is_none()));
+        let selection = selection.transpose()?;
+        let pattern = self.pattern.as_deref().map(PatternSubscription::new).transpose()?;
+
         let access = self.cluster.access()?;
         let mut client = access.connect()?;
+        if let Some(pattern) = &pattern {
+            self.topics = matching_topics(&mut client, pattern)?;
+        }
         let topics = client.topics(Some(&self.topics))?;
         librdkafka::check_access(&access, &self.topics)?;
-        let registry = self.decode.then(|| self.registry.connect(&access)).transpose()?;
+
+        let mut decoding = self.decoding(&access)?;
+        decoding.selection = selection;
         let mut reader = self.reader(&access)?;
-        if let Some(registry) = registry {
-            reader.decode_with(Decoding::new(registry));
+        reader.decode_with(decoding);
+        if self.group.is_some() && pattern.is_some() {
+            reader.pattern = pattern;
+            reader.awaits_topics = true;
+            self.topics.clear();
         }
-        self.read(&access, client, topics, &mut reader)?;
-        reader.finish()
+
+        let ended = self.read(&access, client, topics, &mut reader);
+        reader.finish(ended)
+    }
+
+    fn decoding(&self, access: &ConnectionSettings) -> Result<Decoding> {
+        let registry = self.registry.clone();
+        let access = access.clone();
+        let connect = Box::new(move || registry.connect(&access));
+
+        let mut decoding =
+            Decoding::new(Parts::new(self.key_as, self.value_as, connect), self.decode)?;
+        decoding.null = self.null.clone().unwrap_or_default().into_bytes();
+        Ok(decoding)
     }
 
     fn read(
@@ -178,4 +246,15 @@ impl ConsumeArgs {
         Ok(Reader::new(&config, shape, count, self.group.is_some())
             .map_err(|error| plain(&error))?)
     }
+}
+
+fn matching_topics(client: &mut Client, pattern: &PatternSubscription) -> Result<Vec<String>> {
+    let names = pattern.select(client.topics(None)?.iter().map(name_of))?;
+    if names.is_empty() {
+        return fail!(
+            "no topic matches --pattern. It is a regular expression for the whole name, such as \
+             'orders.*'; gofka topic list shows the names"
+        );
+    }
+    Ok(names.into_iter().collect())
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use gofka_admin::{Result, clock};
 use gofka_core::java_pattern::JavaPattern;
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::metadata::MetadataTopic;
 
 use crate::librdkafka::plain;
 
@@ -28,6 +29,21 @@ impl PatternSubscription {
         Ok(Self { pattern, topics: BTreeSet::new(), searched_at: None })
     }
 
+    /// Those of the topics that match, except for internal ones.
+    pub(super) fn select<'a>(
+        &self,
+        names: impl Iterator<Item = &'a str>,
+    ) -> Result<BTreeSet<String>> {
+        let mut topics = BTreeSet::new();
+        for name in names.filter(|name| !INTERNAL.contains(name)) {
+            let matches = self.pattern.matches(name);
+            if matches.map_err(|_| "the topic pattern takes too long to match; simplify it")? {
+                topics.insert(name.to_owned());
+            }
+        }
+        Ok(topics)
+    }
+
     /// Searches for topics if that is due.
     pub(super) fn refresh(&mut self, consumer: &BaseConsumer<impl ConsumerContext>) -> Result<()> {
         if self.searched_at.is_some_and(|time| time.elapsed() < INTERVAL) {
@@ -37,13 +53,7 @@ impl PatternSubscription {
         self.searched_at = Some(clock::timer_now());
         // The consumer itself reports brokers that are down.
         let Ok(metadata) = metadata else { return Ok(()) };
-        let mut topics = BTreeSet::new();
-        for topic in metadata.topics().iter().filter(|topic| !INTERNAL.contains(&topic.name())) {
-            let matches = self.pattern.matches(topic.name());
-            if matches.map_err(|_| "the topic pattern takes too long to match; simplify it")? {
-                topics.insert(topic.name().to_owned());
-            }
-        }
+        let topics = self.select(metadata.topics().iter().map(MetadataTopic::name))?;
         if topics != self.topics && !topics.is_empty() {
             let names: Vec<&str> = topics.iter().map(String::as_str).collect();
             consumer.subscribe(&names).map_err(|error| plain(&error))?;

@@ -20,6 +20,7 @@ use rdkafka::{ClientContext, Offset};
 use super::decode::Decoding;
 use super::errors::{Outage, is_group_denied, is_topic_missing, passes};
 use super::pattern::PatternSubscription;
+use super::selection::Selection;
 use crate::librdkafka::plain;
 use crate::record_format::RecordFormat;
 use crate::{Interrupt, Stop, progress, quorum_loss, say};
@@ -85,13 +86,19 @@ impl Reader {
         self.out.starts = starts;
     }
 
-    /// Decodes all records before it writes them.
+    /// Selects and decodes all records before it writes them.
     pub(crate) fn decode_with(&mut self, decoding: Decoding) {
         self.out.decoding = Some(decoding);
     }
 
-    /// Fails if any record that was written could not be decoded.
-    pub(crate) fn finish(&self) -> Result<(), Stop> {
+    /// Reports what the filter has skipped, however reading has `ended`. Fails if any record that
+    /// was written could not be decoded.
+    pub(crate) fn finish(&self, ended: Result<(), Stop>) -> Result<(), Stop> {
+        if let Some(selection) = self.out.selection() {
+            selection.report();
+        }
+
+        ended?;
         self.out.decoding.as_ref().map_or(Ok(()), Decoding::finish)
     }
 
@@ -159,7 +166,8 @@ impl Reader {
 
     /// Shows progress towards this count, unless the records are printed to the terminal.
     pub(crate) fn expect(&self, records: Option<u64>) {
-        let wanted = Some(self.out.left).filter(|left| *left < u64::MAX);
+        let has_count = self.out.left < u64::MAX && self.out.selection().is_none();
+        let wanted = has_count.then_some(self.out.left);
         progress::count([records, wanted].into_iter().flatten().min());
         progress::give_way();
     }
@@ -272,7 +280,7 @@ struct Out {
     /// How many records may still come.
     left: u64,
     buffer: Vec<u8>,
-    /// The offset after the last record in `buffer`, by partition.
+    /// The offset after the last record that is in `buffer` or did not match, by partition.
     written: Offsets,
     /// Offsets stored for commit that have not yet been checked for trailing transaction markers.
     stored: Offsets,
@@ -288,12 +296,19 @@ impl Out {
         if self.is_group { GROUP_BUFFER_BYTES } else { BUFFER_BYTES }
     }
 
+    fn selection(&self) -> Option<&Selection> {
+        self.decoding.as_ref()?.selection.as_ref()
+    }
+
     fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<(), Stop> {
-        match &mut self.decoding {
-            Some(decoding) => decoding.write(&self.shape, &mut self.buffer, record)?,
-            None => self.shape.write(&mut self.buffer, record)?,
+        if self.decoding.as_mut().map_or(Ok(true), |decoding| decoding.matches(record))? {
+            match &mut self.decoding {
+                Some(decoding) => decoding.write(&self.shape, &mut self.buffer, record)?,
+                None => self.shape.write(&mut self.buffer, record, b"")?,
+            }
+            self.left -= 1;
         }
-        self.left -= 1;
+
         progress::advance();
         if self.is_group {
             let partition = (record.topic().to_owned(), record.partition());
@@ -303,7 +318,7 @@ impl Out {
     }
 
     fn flush(&mut self, consumer: &BaseConsumer<ErrorReporter>) -> Result<(), Stop> {
-        if self.buffer.is_empty() {
+        if self.buffer.is_empty() && self.written.is_empty() {
             return Ok(());
         }
         let mut stdout = io::stdout().lock();

@@ -15,7 +15,7 @@ use gofka_admin::groups::lag::{self, Query};
 use gofka_admin::groups::members::{self, Kind};
 use gofka_admin::groups::{Shown, delete, member_list, names, reset};
 use gofka_admin::offset_spec::{OFFSET_SPECS, past_offset};
-use gofka_admin::{List, OffsetSpec, Result};
+use gofka_admin::{List, OffsetSpec, Result, fail};
 use gofka_client::blocking::Client;
 
 use crate::output::write;
@@ -133,14 +133,28 @@ pub(crate) struct Reset {
     partitions: Vec<i32>,
     /// The new offset or time for every partition
     #[arg(long, value_name = "POSITION", long_help = OFFSET_SPECS, allow_hyphen_values = true)]
-    #[arg(value_parser = past_offset)]
-    to: OffsetSpec,
+    #[arg(value_parser = position, required_unless_present = "shift_by")]
+    to: Option<OffsetSpec>,
+    /// Move each committed offset forward by N, or back if N is negative; 1 skips one record
+    ///
+    /// A move forward counts from the next record, after any transaction markers.
+    #[arg(long, value_name = "N", allow_negative_numbers = true, conflicts_with = "to")]
+    shift_by: Option<i64>,
     /// If the group does not exist yet, create it as a share group instead of a consumer group
     #[arg(long)]
     share: bool,
     /// Show the new offsets without applying them
     #[arg(long)]
     dry_run: bool,
+}
+
+fn position(text: &str) -> Result<OffsetSpec> {
+    if reset::looks_like_shift(text) {
+        return fail!(
+            "--to takes a position. To move the committed offsets by this much, use --shift-by"
+        );
+    }
+    Ok(past_offset(text).map_err(|error| error.to_string())?)
 }
 
 impl Subcommands<Action> {
@@ -167,7 +181,9 @@ impl Subcommands<Action> {
                     None => lag(&mut client, &groups, asked)?,
                 }
             }
-            Action::Reset(Reset { group, topics, partitions, to, share, dry_run }) => {
+            Action::Reset(Reset { group, topics, partitions, to, shift_by, share, dry_run }) => {
+                let to =
+                    to.map_or(reset::Goal::Shift(shift_by.unwrap_or(0)), reset::Goal::Position);
                 reset::Reset { group, topics, partitions, to, share, dry_run }.run(&mut client)?
             }
             Action::Export { group, topics } => transfer::export(&mut client, &group, &topics)?,

@@ -31,7 +31,7 @@ pub(crate) struct SchemaFlags {
     #[arg(long, value_name = "NAME", requires = "key_schema")]
     key_message: Option<String>,
     #[command(flatten)]
-    registry: RegistryFlag,
+    pub(super) registry: RegistryFlag,
 }
 
 /// Encodes keys, values, or both.

@@ -67,6 +67,13 @@ pub(crate) fn parse_with(
 impl Fields<'_> {
     fn check_names(&self, advice: &str) -> Result<(), String> {
         for (at, (name, _)) in self.0.iter().enumerate() {
+            if let Some(part @ ("key" | "value")) = name.strip_suffix("_decoded") {
+                return Err(format!(
+                    "the {part} was decoded, so its bytes would change; consume it without \
+                     --{part}-as"
+                ));
+            }
+
             let part = name.strip_suffix("_schema_id").or(name.strip_suffix("_error"));
             let is_known = matches!(part.unwrap_or(name), "key" | "value")
                 || ["headers", "timestamp", "partition", "offset", "topic"]

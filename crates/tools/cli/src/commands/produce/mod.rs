@@ -4,6 +4,7 @@ pub(super) mod delivery;
 pub(super) mod encode;
 pub(super) mod input_lines;
 pub(super) mod json;
+mod plain_json;
 pub(super) mod sending;
 
 use std::fs::File;
@@ -25,6 +26,7 @@ use crate::{ClusterFlags, Interrupt, Stop, progress, say};
 use delivery::{Producer, REPORT_DELAY};
 use encode::{Encoding, SchemaFlags};
 use input_lines::{LINE_BYTES_MAX, Lines, unreadable};
+use plain_json::PlainJson;
 
 #[derive(Parser, Debug)]
 /// Produce records to a topic, one for each line of input
@@ -99,9 +101,18 @@ impl ProduceArgs {
         let source = self.source()?;
         let mut settings = vec![("compression.codec".to_owned(), self.compression.clone())];
         settings.extend_from_slice(&self.settings);
-        sending::with_producer(&access, &self.topic, &settings, |producer, interrupt| {
-            self.send_all(producer, source, encoding.as_ref(), interrupt)
-        })
+
+        let mut plain_json = PlainJson::new(&self.topic, &access, &self.schemas.registry);
+        let sent =
+            sending::with_producer(&access, &self.topic, &settings, |producer, interrupt| {
+                let mut send = |record: Record<'_>, number| {
+                    plain_json.check(&record);
+                    self.send(producer, &record, number)
+                };
+                self.send_all(producer, source, encoding.as_ref(), interrupt, &mut send)
+            });
+        plain_json.finish();
+        sent
     }
 
     fn send_all(
@@ -110,13 +121,14 @@ impl ProduceArgs {
         mut source: Source,
         encoding: Option<&Encoding>,
         interrupt: &Interrupt,
+        send: &mut dyn FnMut(Record<'_>, u64) -> Result<()>,
     ) -> Result<()> {
         if self.input == Input::Whole {
             let mut value = Vec::new();
             let read = (&mut source.input).take(LINE_BYTES_MAX).read_to_end(&mut value);
             read.map_err(|error| unreadable(&error))?;
             let record = Record { value: Some(Data::of(&value)), ..Record::default() };
-            return self.send(producer, &self.encode(encoding, record)?, 1);
+            return send(self.encode(encoding, record)?, 1);
         }
         let separator = unescaped(self.key_separator.as_deref().unwrap_or_default())?;
         let mut lines = Lines::new(source.input, self.input != Input::Bytes);
@@ -142,7 +154,7 @@ impl ProduceArgs {
                 ));
             }
             let record = self.encode(encoding, record);
-            self.send(producer, &record.map_err(|why| format!("line {number}: {why}"))?, number)?;
+            send(record.map_err(|why| format!("line {number}: {why}"))?, number)?;
             // For a short input, the report at the end is soon enough.
             let is_refused = !is_received && producer.context().refused.load(Ordering::Relaxed) > 0;
             if is_refused && since.elapsed() > REPORT_DELAY {

@@ -15,7 +15,7 @@ use std::time::Duration;
 use std::{env, thread};
 
 use gofka_admin::queue::session::Verdict;
-use gofka_admin::record_json::hex;
+use gofka_filter::hex;
 use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group};
 

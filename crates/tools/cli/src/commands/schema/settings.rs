@@ -2,20 +2,11 @@
 
 use clap::Args;
 use gofka_admin::List;
-use gofka_admin::registry::{Registry, RegistryError, escape};
+use gofka_admin::registry::{LEVELS, Registry, RegistryError, escape};
 use serde_json::{Value, json};
 
 use crate::{Output, Stop};
 
-const LEVELS: [&str; 7] = [
-    "BACKWARD",
-    "BACKWARD_TRANSITIVE",
-    "FORWARD",
-    "FORWARD_TRANSITIVE",
-    "FULL",
-    "FULL_TRANSITIVE",
-    "NONE",
-];
 const MODES: [&str; 3] = ["READWRITE", "READONLY", "IMPORT"];
 
 #[derive(Args, Debug)]

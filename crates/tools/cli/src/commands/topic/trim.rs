@@ -1,19 +1,11 @@
 //! `gofka topic trim`: deletes the oldest records of a topic (KIP-107).
 
-use std::collections::BTreeMap;
-
 use clap::Args;
 use gofka_admin::offset_spec::past_offset;
-use gofka_admin::{List, OffsetSpec, Result, check_operation, clock, fail, first_errors, offsets};
-use gofka_auth::authorizer::Operation;
+use gofka_admin::{List, OffsetSpec, Result, clock, fail, offsets, trim};
+use gofka_client::Offsets;
 use gofka_client::blocking::Client;
-use gofka_client::{CHANGE_MS, Offsets, topic};
-use gofka_core::error::ErrorCode;
-use kafka_protocol::messages::delete_records_request::{
-    DeleteRecordsPartition, DeleteRecordsTopic,
-};
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
-use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse};
 
 use crate::{Output, Stop, confirm};
 
@@ -62,7 +54,7 @@ impl Trim {
             confirm::deletion(self.yes, || {
                 Ok(format!("Permanently delete {total} records from {name}?"))
             })?;
-            self.delete(client, &topics, &new_starts)?;
+            trim::delete_before(client, &topics, &new_starts)?;
         }
         output.print(&list)
     }
@@ -82,42 +74,5 @@ impl Trim {
             }
             _ => Ok(starts),
         }
-    }
-
-    fn delete(
-        &self,
-        client: &mut Client,
-        topics: &[MetadataResponseTopic],
-        starts: &Offsets,
-    ) -> Result<()> {
-        let name = &self.name;
-        let request = |led: BTreeMap<&str, Vec<i32>>| {
-            let partitions = led.into_values().flatten().filter_map(|index| {
-                let offset = *starts.get(&(name.clone(), index))?;
-                Some(
-                    DeleteRecordsPartition::default()
-                        .with_partition_index(index)
-                        .with_offset(offset),
-                )
-            });
-            let topic = DeleteRecordsTopic::default().with_name(topic(name));
-            let topics = vec![topic.with_partitions(partitions.collect())];
-            DeleteRecordsRequest::default().with_topics(topics).with_timeout_ms(CHANGE_MS)
-        };
-        let codes = |response: &DeleteRecordsResponse| {
-            response.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
-        };
-        let responses = client.send_to_leaders(topics, 2, request, codes)?;
-        if responses.iter().flat_map(codes).any(|code| code == ErrorCode::PolicyViolation.code()) {
-            return fail!(
-                "topic {name} is only compacted and cannot be trimmed; first set \
-                 cleanup.policy=compact,delete (POLICY_VIOLATION)"
-            );
-        }
-        let results = responses.iter().flat_map(|it| &it.topics).flat_map(|it| &it.partitions);
-        first_errors(results.map(|result| {
-            let what = format!("{name}-{}", result.partition_index);
-            check_operation(Operation::Delete, &what, result.error_code, None)
-        }))
     }
 }

@@ -1,0 +1,208 @@
+//! Finding a record with `gofka consume`, reading it, and skipping it with `gofka group reset`.
+
+use std::io::{BufRead, BufReader};
+use std::time::Duration;
+
+use compat_tests::batch;
+use compat_tests::broker::Kind;
+use compat_tests::process::eventually;
+use compat_tests::raw::{Client, Producer};
+use compat_tests::shell::{Shell, output_at};
+use serde_json::json;
+
+use super::schemas::{avro, file};
+
+/// The output and the complaint. An expression has no spaces, because the line is split at them.
+fn select(shell: &Shell, arguments: &str) -> (String, String) {
+    let done = shell.run(&format!("consume --to end {arguments}"), "");
+    assert!(done.status.success(), "{arguments}: {done:?}");
+    (done.out, done.complaint)
+}
+
+fn write_orders(shell: &Shell) {
+    let line = |number: i64| {
+        let status = if number % 10 == 0 { "failed" } else { "paid" };
+        let order = json!({"status": status, "total": number});
+        let source = if number % 20 == 0 { "web" } else { "app" };
+        format!(
+            "{}\n",
+            json!({"key": format!("cust-{number}"), "value": order, "headers": {"source": source}})
+        )
+    };
+    let others = "{\"value\":\"text\"}\n{\"value\":null}\n";
+
+    shell.output("topic create orders -p 1", "");
+    shell.output("produce orders --input json", &((0..200).map(line).collect::<String>() + others));
+}
+
+#[test]
+fn an_expression_selects_records_and_counts_those_that_it_cannot_judge() {
+    let shell = Shell::start(Kind::Gofka);
+    write_orders(&shell);
+    assert_eq!(shell.output("topic list --internal", "").lines().count(), 1, "no registry topic");
+
+    let (out, complaint) =
+        select(&shell, "orders -f %o, --where value.status=='failed'&&value.total>150");
+    assert_eq!(out, "160,170,180,190,");
+    assert_eq!(
+        complaint,
+        "gofka: 1 record did not match, because the value is not a JSON object\n\
+         gofka: 1 record did not match, because the value is null\n"
+    );
+
+    assert_eq!(select(&shell, "orders -f %o, --where key=='cust-4'").0, "4,");
+    assert_eq!(
+        select(&shell, "orders -f %o, -n 2 --where headers.source=='web'&&offset>0").0,
+        "20,40,"
+    );
+    let (out, complaint) = select(&shell, "orders --where value.stauts!='paid'");
+    assert!(
+        out.is_empty()
+            && complaint
+                .contains(r#"200 records did not match, because the field or header "stauts""#)
+    );
+
+    let mistake = shell.run("consume orders --where value.total=1", "");
+    assert_eq!(mistake.status.code(), Some(1));
+    assert!(
+        mistake
+            .complaint
+            .ends_with("write == to compare\ngofka:   value.total=1\ngofka:              ^\n"),
+        "{mistake:?}"
+    );
+}
+
+#[test]
+fn a_misspelt_field_is_reported_while_the_command_waits() {
+    let shell = Shell::start(Kind::Gofka);
+    write_orders(&shell);
+
+    let mut consumer = shell.spawn("consume orders --where value.stauts==1");
+    let mut line = String::new();
+    BufReader::new(consumer.child().stderr.take().unwrap()).read_line(&mut line).unwrap();
+
+    assert!(
+        line.contains(
+            r#"offset 0 of orders-0 does not match, because the field or header "stauts""#
+        ),
+        "{line}"
+    );
+}
+
+#[test]
+fn an_expression_sees_the_fields_of_each_schema_format() {
+    let shell = Shell::start(Kind::Gofka);
+    let fields =
+        [r#"{"name":"id","type":"long"}"#, r#"{"name":"status","type":["null","string"]}"#];
+    let protobuf = r#"syntax = "proto3"; message Order { int64 id = 1; string status = 2; }"#;
+    let lines =
+        "{\"id\":9007199254740992,\"status\":\"a\"}\n{\"id\":9007199254740993,\"status\":\"a\"}\n";
+
+    for (format, schema) in [
+        ("avsc", avro("Order", &fields).as_str()),
+        ("proto", protobuf),
+        ("json", r#"{"type":"object"}"#),
+    ] {
+        let path = file(&shell, &format!("order.{format}"), schema);
+        shell.output(&format!("schema register {format}-value {path}"), "");
+        shell.output(&format!("produce {format} -p 0 --schema {format}-value"), lines);
+
+        for test in ["==9007199254740993", ">9007199254740992"] {
+            let found = select(
+                &shell,
+                &format!("{format} -f %o --where value.status=='a'&&value.id{test}"),
+            );
+            assert_eq!(found, ("1".to_owned(), String::new()), "{format}");
+        }
+
+        let plain = shell.run(&format!("produce {format}"), lines);
+        assert!(plain.status.success() && plain.complaint.lines().count() == 1, "{plain:?}");
+        assert!(plain.complaint.contains(&format!("pass --schema {format}-value")), "{plain:?}");
+    }
+}
+
+#[test]
+fn keys_and_values_are_decoded_and_null_is_shown() {
+    let shell = Shell::start(Kind::Gofka);
+    let lines = r#"{"key":{"hex":"0000000000001267"},"value":{"hex":"3ff8000000000000"}}
+        {"key":{"hex":"ffffffff"},"value":null}
+        {"value":""}"#;
+    shell.output("produce numbers -p 0 --input json", lines);
+    shell.output("produce names -p 0", "{\"city\": \"\\u5c71\"}\n");
+
+    let decoded = "numbers --key-as int --value-as Double --where key!=null";
+    assert_eq!(select(&shell, &format!("{decoded} -f %k=%s, --null NULL")).0, "4711=1.5,-1=NULL,");
+    assert!(
+        select(&shell, &format!("{decoded}&&key>0 --output json"))
+            .0
+            .contains(r#""key":4711,"value":1.5"#)
+    );
+    assert_eq!(select(&shell, "numbers --from 1 --null -").0, "-\n\n");
+    assert_eq!(select(&shell, "names --value-as json").0, "{\"city\":\"山\"}\n");
+
+    let copy = shell
+        .run("produce copy --input json", &select(&shell, "numbers --key-as hex --output json").0);
+    assert!(!copy.status.success() && copy.complaint.contains("without --key-as"), "{copy:?}");
+
+    let wrong = shell.run("consume names --to end --value-as uuid", "");
+    assert_eq!(wrong.status.code(), Some(1));
+    assert!(
+        wrong.complaint.contains("the value at offset 0 of names-0: it is not a UUID"),
+        "{wrong:?}"
+    );
+}
+
+#[test]
+fn a_pattern_selects_topics() {
+    let shell = Shell::start(Kind::Gofka);
+    for topic in ["orders.eu", "orders.us", "old-orders.eu"] {
+        shell.output(&format!("produce {topic}"), "x\n");
+    }
+
+    assert_eq!(select(&shell, r"--pattern orders\..* -f %t,").0, "orders.eu,orders.us,");
+    let in_group =
+        r"consume --pattern orders\..* -g readers -n 1 -f %t --where topic.endsWith('us')";
+    assert_eq!(shell.output(in_group, ""), "orders.us");
+    assert!(shell.complaint("consume --pattern orders*").contains("no topic matches"));
+}
+
+#[test]
+fn a_group_passes_what_does_not_match_and_skips_one_record() {
+    let shell = Shell::start(Kind::Gofka);
+    write_orders(&shell);
+    shell.output("topic alter orders --partitions 2", "");
+    let reset =
+        |arguments: &str| output_at(&shell.broker, &format!("group reset billing {arguments}"));
+    assert_eq!(shell.output("consume orders -g billing -n 1 -f %o --where offset==59", ""), "59");
+
+    let refused = shell.run("group reset billing --to +1", "");
+    assert!(!refused.status.success() && refused.complaint.contains("--shift-by"), "{refused:?}");
+
+    assert_eq!(reset("--topic orders -p 0 --shift-by +1"), "orders\t0\t60\t61\n");
+    assert_eq!(reset("--shift-by -1000 --dry-run"), "orders\t0\t61\t0\n");
+    assert_eq!(reset("--shift-by 9223372036854775807 --dry-run"), "orders\t0\t61\t202\n");
+    let uncommitted = shell.complaint("group reset billing --topic orders -p 1 --shift-by 1");
+    assert!(uncommitted.contains("no committed offset"), "{uncommitted}");
+    assert_eq!(shell.output("consume orders -g billing -n 1 -f %o", ""), "61");
+}
+
+#[test]
+fn a_shift_passes_markers_and_stops_at_aborted_records() {
+    let shell = Shell::start(Kind::Gofka);
+    shell.output("topic create tx -p 1", "");
+    let mut client = Client::connect(shell.broker.address());
+    let mut producer = Producer::new(&mut client, Some("writer"));
+    for (end, commits) in [(2, true), (4, true), (6, false), (8, true)] {
+        producer.send(&mut client, "tx", batch::of(&[(None, Some(b"x"))], batch::now_ms()));
+        producer.end(&mut client, commits);
+        assert!(eventually(Duration::from_secs(60), || client.offset("tx", 0, -1) == end));
+    }
+
+    output_at(&shell.broker, "group reset stuck --topic tx --to 1");
+    assert_eq!(shell.output("group reset stuck --shift-by 1", ""), "tx\t0\t1\t3\n");
+    let refusal = shell.complaint("group reset stuck --shift-by 1");
+    assert!(
+        refusal.contains("7 if the group reads with read_committed, or else to 5"),
+        "{refusal}"
+    );
+}

@@ -1,0 +1,19 @@
+//! Selects records by an expression in the Common Expression Language (ADR 50), and decodes keys
+//! and values that have no schema. Used by `gofka consume` and by the web console.
+
+mod compile;
+mod decoder;
+mod fields;
+mod filter;
+mod json;
+mod mistake;
+mod number;
+mod operators;
+mod skipped;
+#[cfg(test)]
+mod tests;
+
+pub use decoder::{Decoded, Decoder, Undecodable, hex};
+pub use filter::{Data, Filter, Record};
+pub use mistake::Mistake;
+pub use skipped::{Reason, Skipped};
