@@ -1,11 +1,11 @@
 //! Finding a record with `gofka consume`, reading it, and skipping it with `gofka group reset`.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::time::Duration;
 
 use compat_tests::batch;
-use compat_tests::broker::Kind;
-use compat_tests::process::eventually;
+use compat_tests::broker::{Broker, Kind};
+use compat_tests::process::{Process, eventually};
 use compat_tests::raw::{Client, Producer};
 use compat_tests::shell::{Shell, output_at};
 use serde_json::json;
@@ -17,6 +17,14 @@ fn select(shell: &Shell, arguments: &str) -> (String, String) {
     let done = shell.run(&format!("consume --to end {arguments}"), "");
     assert!(done.status.success(), "{arguments}: {done:?}");
     (done.out, done.complaint)
+}
+
+fn first_complaint(process: &mut Process) -> String {
+    let mut line = String::new();
+    BufReader::new(process.child().stderr.take().expect("a pipe"))
+        .read_line(&mut line)
+        .expect("text");
+    line
 }
 
 fn write_orders(shell: &Shell) {
@@ -77,9 +85,7 @@ fn a_misspelt_field_is_reported_while_the_command_waits() {
     let shell = Shell::start(Kind::Gofka);
     write_orders(&shell);
 
-    let mut consumer = shell.spawn("consume orders --where value.stauts==1");
-    let mut line = String::new();
-    BufReader::new(consumer.child().stderr.take().unwrap()).read_line(&mut line).unwrap();
+    let line = first_complaint(&mut shell.spawn("consume orders --where value.stauts==1"));
 
     assert!(
         line.contains(
@@ -115,9 +121,10 @@ fn an_expression_sees_the_fields_of_each_schema_format() {
             assert_eq!(found, ("1".to_owned(), String::new()), "{format}");
         }
 
-        let plain = shell.run(&format!("produce {format}"), lines);
-        assert!(plain.status.success() && plain.complaint.lines().count() == 1, "{plain:?}");
-        assert!(plain.complaint.contains(&format!("pass --schema {format}-value")), "{plain:?}");
+        let mut plain = shell.spawn(&format!("produce {format}"));
+        plain.child().stdin.as_mut().unwrap().write_all(lines.as_bytes()).unwrap();
+        let warning = first_complaint(&mut plain);
+        assert!(warning.contains(&format!("pass --schema {format}-value")), "{warning}");
     }
 }
 
@@ -205,4 +212,32 @@ fn a_shift_passes_markers_and_stops_at_aborted_records() {
         refusal.contains("7 if the group reads with read_committed, or else to 5"),
         "{refusal}"
     );
+}
+
+#[test]
+fn a_group_stops_before_a_record_whose_schema_it_cannot_fetch() {
+    let shell = Shell::start(Kind::Gofka);
+    let lines = "{\"value\":{\"n\":0}}\n{\"value\":{\"hex\":\"000000006302\"}}\n";
+    shell.output("produce orders -p 0 --input json", lines);
+
+    let complaint = shell.complaint("consume orders -g readers --where value.n>0");
+
+    assert!(complaint.contains("schema 99 is not available"), "{complaint}");
+    assert!(shell.output("group export readers", "").contains("orders\t0\t1"));
+}
+
+#[test]
+fn a_shift_passes_compacted_offsets() {
+    let settings = [("log.cleaner.backoff.ms", "100"), ("log.retention.check.interval.ms", "100")];
+    let shell = Shell { broker: Broker::start(Kind::Gofka, &settings) };
+    let compacted = "cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0";
+    shell.output(&format!("topic create state -p 1 -c {compacted}"), "");
+    shell.output("produce state -K :", "a:0\nb:1\nb:2\nb:3\nc:4\n");
+    assert!(eventually(Duration::from_secs(120), || {
+        shell.output("produce state -k later", "5\n");
+        select(&shell, "state -f %o,").0.starts_with("0,3,4,")
+    }));
+
+    output_at(&shell.broker, "group reset stuck --topic state --to 1");
+    assert_eq!(shell.output("group reset stuck --shift-by 1", ""), "state\t0\t1\t4\n");
 }

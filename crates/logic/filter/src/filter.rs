@@ -1,21 +1,20 @@
 //! Evaluates an expression for one record after another.
 
-use std::collections::HashMap;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::time::Instant;
 
-use cel::common::types::{CelBytes, CelInt, CelMap, CelMapKey, CelNull, CelString};
-use cel::{Context, ExecutionError, IdedExpr};
-
-use crate::compile::{Program, compile};
+use crate::compile::{PARTS, Program, compile};
 use crate::decoder::{Decoded, json_start};
+use crate::evaluate::{Evaluation, Outcome};
 use crate::fields::Fields;
-use crate::json::{self, JsonError, Value};
+use crate::json::{self, JsonError};
 use crate::mistake::Mistake;
-use crate::skipped::{Skipped, explain};
+use crate::skipped::Skipped;
+use crate::value::Value;
 
-/// The loops of an expression end after this time for one record.
-const RECORD_TIME_MAX: Duration = Duration::from_secs(1);
+/// A record with more headers is skipped, so a caller need pass only one more than this.
+pub const HEADERS_MAX: usize = 10_000;
 
 /// A key or a value, as far as its format is known.
 #[derive(Clone, Copy, Debug)]
@@ -50,28 +49,22 @@ pub struct Record<'a> {
 }
 
 /// A checked expression, and the count of the records that it had no result for.
-///
-/// In an unoptimized build, it can need 4 MiB of stack.
 pub struct Filter {
-    expression: IdedExpr,
-    context: Context<'static, 'static>,
-    fields: Fields,
+    program: Program,
     clock: fn() -> Instant,
     skipped: Skipped,
 }
 
 impl Filter {
-    /// Parses and checks an expression. `clock` limits its time for each record.
+    /// Parses and checks an expression, which can take 4 MiB of stack in an unoptimized build.
+    /// `clock` limits the time of its loops.
     pub fn new(text: &str, clock: fn() -> Instant) -> Result<Self, Mistake> {
-        let Program { expression, env, fields } = compile(text)?;
-        let context = Context::with_env(Arc::new(env));
-
-        Ok(Self { expression, context, fields, clock, skipped: Skipped::default() })
+        Ok(Self { program: compile(text)?, clock, skipped: Skipped::default() })
     }
 
     /// Whether the expression uses this part of a record, such as `key`.
     pub fn reads(&self, part: &str) -> bool {
-        self.fields.member(part).is_some()
+        self.program.fields.member(part).is_some()
     }
 
     /// The records so far for which the expression was neither true nor false.
@@ -81,83 +74,61 @@ impl Filter {
 
     /// Whether the expression is true for `record`.
     pub fn matches(&mut self, record: &Record<'_>) -> bool {
-        self.evaluate(record).unwrap_or_else(|reason| {
+        let parts = PARTS.map(|name| match self.program.fields.member(name) {
+            Some(fields) => part(record, name, fields),
+            None => Ok(Value::Null),
+        });
+
+        let result = Evaluation::new(&parts, self.clock).test(&self.program.root);
+        result.unwrap_or_else(|reason| {
             self.skipped.add(&reason);
             false
         })
     }
+}
 
-    /// The error is a reason for [`Skipped`].
-    fn evaluate(&self, record: &Record<'_>) -> Result<bool, String> {
-        let clock = self.clock;
-        let deadline = clock() + RECORD_TIME_MAX;
-        let is_late = move || clock() > deadline;
-        let mut scope = self.context.new_inner_scope();
-        scope.set_interrupt(&is_late);
+fn part<'a>(record: &Record<'a>, name: &str, fields: &Fields) -> Outcome<Value<'a>> {
+    match name {
+        "key" => convert(record.key, fields).map_err(|problem| format!("the key {problem}")),
+        "value" => convert(record.value, fields).map_err(|problem| format!("the value {problem}")),
+        "headers" => headers(record, fields),
+        "topic" => Ok(Value::Text(record.topic.into())),
+        "partition" => Ok(Value::integer(record.partition)),
+        "offset" => Ok(Value::integer(record.offset)),
+        _ => Ok(Value::integer(record.timestamp)),
+    }
+}
 
-        // A part without a value is an error only if the result depends on it.
-        let mut problems = Vec::new();
-        for (name, data) in [("key", record.key), ("value", record.value)] {
-            match self.fields.member(name).map(|fields| convert(data, fields)) {
-                Some(Ok(value)) => scope.add_variable_as_val(name, value),
-                Some(Err(problem)) => problems.push((name, problem)),
-                None => {}
-            }
-        }
-        self.add_metadata(&mut scope, record);
-
-        match scope.resolve(&self.expression) {
-            Ok(cel::Value::Bool(is_match)) => Ok(is_match),
-            Ok(_) => Err("the result is not true or false. Compare it with a value".to_owned()),
-            Err(ExecutionError::UndeclaredReference(missing)) if !problems.is_empty() => {
-                let own = problems.iter().find(|(name, _)| *name == missing.as_str());
-                let (name, problem) = own.unwrap_or(&problems[0]);
-                Err(format!("the {name} {problem}"))
-            }
-            Err(error) => Err(explain(&error)),
-        }
+fn headers<'a>(record: &Record<'a>, fields: &Fields) -> Outcome<Value<'a>> {
+    if record.headers.len() > HEADERS_MAX {
+        return Err(format!("there are more than {HEADERS_MAX} headers"));
     }
 
-    fn add_metadata<'a>(&self, scope: &mut Context<'_, 'a>, record: &Record<'a>) {
-        let numbers = [
-            ("partition", record.partition.into()),
-            ("offset", record.offset),
-            ("timestamp", record.timestamp),
-        ];
-        for (name, number) in numbers.into_iter().filter(|(name, _)| self.reads(name)) {
-            scope.add_variable_as_val(name, Box::new(CelInt::from(number)));
-        }
-
-        if self.reads("topic") {
-            scope.add_variable_as_val("topic", Box::new(CelString::from(record.topic)));
-        }
-
-        if let Some(fields) = self.fields.member("headers") {
-            let mut headers = HashMap::new();
-            for (name, value) in record.headers {
-                let name = String::from_utf8_lossy(name);
-                if fields.member(&name).is_some() {
-                    let value = value.map_or(Box::new(CelNull) as Value<'_>, text_or_bytes);
-                    headers.insert(CelMapKey::String(name.into()), value);
-                }
-            }
-            scope.add_variable_as_val("headers", Box::new(CelMap::from(headers)));
+    let mut headers = BTreeMap::new();
+    for (name, value) in record.headers {
+        let name = String::from_utf8_lossy(name);
+        if fields.member(&name).is_some() {
+            headers.insert(name, value.map_or(Value::Null, Value::text_or_bytes));
         }
     }
+    Ok(Value::Object(headers))
 }
 
 /// The error continues "the value".
 fn convert<'a>(data: Data<'a>, fields: &Fields) -> Result<Value<'a>, String> {
-    let (json, plain): (_, Value<'a>) = match data {
+    let plain = match data {
         Data::Undecodable(why) => return Err(format!("cannot be decoded: {why}")),
         Data::Null if !fields.is_whole => return Err("is null".to_owned()),
-        Data::Null => return Ok(Box::new(CelNull)),
-        Data::Decoded(Decoded::Text(text)) => (None, Box::new(CelString::from(text.as_str()))),
-        Data::Decoded(Decoded::Json(json)) => (Some(json.as_str()), Box::new(CelNull)),
-        Data::Bytes(bytes) => {
-            let json = str::from_utf8(bytes).ok().map(json_start);
-            (json.filter(|text| text.starts_with(['{', '['])), text_or_bytes(bytes))
+        Data::Null => Value::Null,
+        Data::Decoded(decoded) => Value::Text(decoded.text().into()),
+        Data::Bytes(bytes) => Value::text_or_bytes(bytes),
+    };
+    let json = match (data, &plain) {
+        (Data::Decoded(Decoded::Json(json)), _) => Some(json.as_str()),
+        (Data::Bytes(_), Value::Text(Cow::Borrowed(text))) => {
+            Some(json_start(text)).filter(|text| text.starts_with(['{', '[']))
         }
+        _ => None,
     };
 
     match json.map(|json| json::convert(json, fields)) {
@@ -165,12 +136,5 @@ fn convert<'a>(data: Data<'a>, fields: &Fields) -> Result<Value<'a>, String> {
         Some(Err(JsonError::TooLarge)) => Err("has too many fields or levels".to_owned()),
         Some(Err(JsonError::Invalid)) | None if fields.is_whole => Ok(plain),
         Some(Err(JsonError::Invalid)) | None => Err("is not a JSON object".to_owned()),
-    }
-}
-
-fn text_or_bytes(bytes: &[u8]) -> Value<'_> {
-    match str::from_utf8(bytes) {
-        Ok(text) => Box::new(CelString::from(text)),
-        Err(_) => Box::new(CelBytes::from(bytes)),
     }
 }

@@ -1,24 +1,21 @@
-//! Converts the needed fields of a JSON text to CEL's values, which borrow its strings.
+//! Converts the needed fields of a JSON text to values, which borrow its strings.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::fmt;
 
-use cel::common::types::{CelBool, CelList, CelMap, CelMapKey, CelNull, CelString};
-use cel::common::value::Val;
 use serde::de::{Error as _, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer as _};
 use serde_json::value::RawValue;
 
 use crate::fields::Fields;
 use crate::number::Number;
+use crate::value::Value;
 
 /// Each level is read once more than the one above it.
 const LEVELS_MAX: usize = 32;
 /// The needed values of one text. Each takes about 100 bytes.
 const VALUES_MAX: usize = 250_000;
-
-pub(crate) type Value<'a> = Box<dyn Val + 'a>;
 
 /// Why a text gives no value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,11 +56,11 @@ impl Converter<'_> {
         }
 
         Ok(match text {
-            "null" => Box::new(CelNull),
-            "true" | "false" => Box::new(CelBool::from(text == "true")),
+            "null" => Value::Null,
+            "true" | "false" => Value::Bool(text == "true"),
             _ if text.starts_with('"') => {
                 let Text(string) = serde_json::from_str(text)?;
-                Box::new(CelString::from(string))
+                Value::Text(string)
             }
             _ if text.starts_with(['{', '[']) => {
                 let mut parser = serde_json::Deserializer::from_str(text);
@@ -74,9 +71,9 @@ impl Converter<'_> {
             _ => match Number::parse(text) {
                 // A double would lose digits of an integer beyond 128 bits.
                 Some(Number::Double(_)) if !text.contains(['.', 'e', 'E']) => {
-                    Box::new(CelString::from(text))
+                    Value::Text(text.into())
                 }
-                Some(number) => number.into_value(),
+                Some(number) => Value::Number(number),
                 None => return Err(serde_json::Error::custom("invalid number")),
             },
         })
@@ -96,15 +93,15 @@ impl<'a> Visitor<'a> for Converter<'_> {
 
     fn visit_map<A: MapAccess<'a>>(mut self, mut object: A) -> Result<Value<'a>, A::Error> {
         let fields = self.fields;
-        let mut members = HashMap::new();
+        let mut members = BTreeMap::new();
 
         while let Some((Text(name), json)) = object.next_entry::<_, &RawValue>()? {
             if let Some(fields) = fields.member(&name) {
                 let value = self.inner(fields).convert(json.get()).map_err(A::Error::custom)?;
-                members.insert(CelMapKey::String(name.into()), value);
+                members.insert(name, value);
             }
         }
-        Ok(Box::new(CelMap::from(members)))
+        Ok(Value::Object(members))
     }
 
     fn visit_seq<A: SeqAccess<'a>>(mut self, mut array: A) -> Result<Value<'a>, A::Error> {
@@ -114,6 +111,6 @@ impl<'a> Visitor<'a> for Converter<'_> {
         while let Some(json) = array.next_element::<&RawValue>()? {
             elements.push(self.inner(fields).convert(json.get()).map_err(A::Error::custom)?);
         }
-        Ok(Box::new(CelList::from(elements)))
+        Ok(Value::List(elements))
     }
 }

@@ -3,17 +3,19 @@
 
 mod compile;
 mod decoder;
+mod evaluate;
 mod fields;
 mod filter;
 mod json;
 mod mistake;
 mod number;
-mod operators;
+mod pattern;
 mod skipped;
 #[cfg(test)]
 mod tests;
+mod value;
 
 pub use decoder::{Decoded, Decoder, Undecodable, hex};
-pub use filter::{Data, Filter, Record};
+pub use filter::{Data, Filter, HEADERS_MAX, Record};
 pub use mistake::Mistake;
 pub use skipped::{Reason, Skipped};

@@ -1,11 +1,7 @@
 //! One kind of number for comparisons and arithmetic, because JSON has only one.
 
 use std::cmp::Ordering;
-
-use cel::common::types::{CelDouble, CelInt, CelString, CelUInt};
-use cel::common::value::Val;
-
-use crate::json::Value;
+use std::fmt;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Number {
@@ -13,35 +9,22 @@ pub(crate) enum Number {
     Double(f64),
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Arithmetic {
+    Add,
+    Subtract,
+    Multiply,
+    Divide,
+    Remainder,
+}
+
 impl Number {
     /// The number that `text` is in JSON's syntax.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let double = text.parse::<serde_json::Number>().ok()?.as_f64()?;
-        Some(text.parse().map_or(Self::Double(double), Self::Integer))
-    }
-
-    /// The number that `value` is, or that it holds as a string.
-    pub(crate) fn from_value(value: &dyn Val) -> Option<Self> {
-        if let Some(signed) = value.downcast_ref::<CelInt>() {
-            Some(Self::Integer((*signed.inner()).into()))
-        } else if let Some(unsigned) = value.downcast_ref::<CelUInt>() {
-            Some(Self::Integer((*unsigned.inner()).into()))
-        } else if let Some(double) = value.downcast_ref::<CelDouble>() {
-            Some(Self::Double(*double.inner()))
-        } else {
-            Self::parse(value.downcast_ref::<CelString<'_>>()?.inner())
-        }
-    }
-
-    /// An integer beyond 64 bits becomes a string, because a double would lose its digits.
-    pub(crate) fn into_value(self) -> Value<'static> {
-        match self {
-            Self::Double(double) => Box::new(CelDouble::from(double)),
-            Self::Integer(integer) => match (i64::try_from(integer), u64::try_from(integer)) {
-                (Ok(signed), _) => Box::new(CelInt::from(signed)),
-                (_, Ok(unsigned)) => Box::new(CelUInt::from(unsigned)),
-                _ => Box::new(CelString::from(integer.to_string())),
-            },
+        let number: serde_json::Number = text.parse().ok()?;
+        match number.as_i128().or_else(|| text.parse().ok()) {
+            Some(integer) => Some(Self::Integer(integer)),
+            None => number.as_f64().map(Self::Double),
         }
     }
 
@@ -52,10 +35,54 @@ impl Number {
         }
     }
 
+    /// Without its fraction; `None` if that is no integer of 128 bits.
+    pub(crate) fn truncated(self) -> Option<i128> {
+        match self {
+            Self::Integer(integer) => Some(integer),
+            Self::Double(double) => (double.abs() < i128::MAX as f64).then_some(double as i128),
+        }
+    }
+
     pub(crate) fn compare(self, other: Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Integer(left), Self::Integer(right)) => Some(left.cmp(&right)),
             _ => self.to_double().partial_cmp(&other.to_double()),
+        }
+    }
+
+    /// `None` for a division by zero, and for a result that is too large.
+    pub(crate) fn calculate(self, operator: Arithmetic, other: Self) -> Option<Self> {
+        if let (Self::Integer(left), Self::Integer(right)) = (self, other)
+            // 150 / 100 must equal 150.0 / 100.
+            && (operator != Arithmetic::Divide || left.checked_rem(right)? == 0)
+        {
+            let result = match operator {
+                Arithmetic::Add => left.checked_add(right),
+                Arithmetic::Subtract => left.checked_sub(right),
+                Arithmetic::Multiply => left.checked_mul(right),
+                Arithmetic::Divide => left.checked_div(right),
+                Arithmetic::Remainder => left.checked_rem(right),
+            };
+            return result.map(Self::Integer);
+        }
+
+        let (left, right) = (self.to_double(), other.to_double());
+        let result = match operator {
+            Arithmetic::Add => left + right,
+            Arithmetic::Subtract => left - right,
+            Arithmetic::Multiply => left * right,
+            Arithmetic::Divide => left / right,
+            Arithmetic::Remainder => left % right,
+        };
+        result.is_finite().then_some(Self::Double(result))
+    }
+}
+
+impl fmt::Display for Number {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Integer(integer) => integer.fmt(f),
+            Self::Double(double) => double.fmt(f),
         }
     }
 }

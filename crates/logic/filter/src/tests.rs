@@ -54,9 +54,19 @@ fn an_expression_sees_all_parts_of_a_record() {
         r#"value.items.exists_one(i, i.n == 2) && value.items[1].sku.startsWith("c")"#,
         r#"value.status.matches("(?i)^FAIL") && !value.status.matches(r"\d")"#,
         "value.count + 1 == 4 && value.count == 3.0 && size(value) == 10",
-        "value.total * 2 == 361 && value.long % 2 == 1 && value.total % 2 == 0.5 && key / 10 == 471",
+        "value.total * 2 == 361 && value.long % 2 == 1",
+        "value.total % 2 == 0.5 && key / 10 == 471.1",
         "key < '10000' && key < '10000000000000000000' && value.huge > '99' && 'b' > 'ab'",
         "value.huge - 1 == '123456789012345678901234567889' && value.max + 1 > value.max",
+        "value.to.exists(name, name == 'city') && !value.items.exists_one(item, item.n > 0)",
+        "value.items.exists(item, item.sku == 'cup' || item.missing) && [].all(item, false)",
+        "(value.count > 5 ? value.missing : value.to).city == '山'",
+        "value[topic == '' ? '' : 'count'] == 3",
+        "int(value.total) == 180 && double(key) == 4711",
+        "string(value.count) == '3' && -value.count < 0",
+        "value.items[0] != value.items[1] && value.items == value.items && [1, [2]] == [1.0, [2u]]",
+        "key == b'4711' && has(value.to.city)",
+        "!has(value.items[0].missing) && 'city' in value.to",
         "value.missing == 1 || value.count == 3",
         "value.count == 3\r\n  && value.total < 181\r\n",
     ] {
@@ -88,6 +98,7 @@ fn a_value_that_is_no_json_object_is_text_or_bytes() {
         (r#"value == """#, Data::Bytes(b"")),
         (r#"value == b"\xff""#, Data::Bytes(b"\xff")),
         ("value == null", Data::Null),
+        ("value != null", Data::Decoded(&Decoded::Json("[1e999]".to_owned()))),
         ("value > 16", Data::Decoded(&number)),
         ("value.a == 1", Data::Bytes("\u{feff}{\"a\": 1}\r\n".as_bytes())),
         ("key == 4711 || value.a == 1", Data::Undecodable("why")),
@@ -113,6 +124,13 @@ fn a_record_without_a_result_is_counted_with_the_reason() {
             order,
             "arithmetic needs numbers, and got a string and a string",
         ),
+        ("value.items[2] == 1", order, "a list is shorter than the index"),
+        ("value.count / 0 == 1", order, "a number is divided by zero, or is too large"),
+        (
+            "value.items.all(item, item.n > 0 && item.x)",
+            order,
+            r#"the field or header "x" is missing"#,
+        ),
         ("value.status", order, "the result is not true or false. Compare it with a value"),
         ("value.a == 1", Data::Bytes(b"{\"a\":1} x"), "the value is not a JSON object"),
         ("value.a == 1", Data::Null, "the value is null"),
@@ -127,6 +145,16 @@ fn a_record_without_a_result_is_counted_with_the_reason() {
     ] {
         assert_eq!(check(expression, value), Err(reason.to_owned()), "{expression}");
     }
+}
+
+#[test]
+fn a_record_with_too_many_headers_is_skipped() {
+    let headers = vec![(&b"a"[..], None); HEADERS_MAX + 1];
+    let mut filter = filter("has(headers.a)").unwrap();
+
+    assert!(filter.matches(&Record { headers: &headers[1..], ..record(Data::Null) }));
+    assert!(!filter.matches(&Record { headers: &headers, ..record(Data::Null) }));
+    assert_eq!(filter.skipped().reasons().len(), 1);
 }
 
 #[test]
@@ -157,6 +185,7 @@ fn a_mistake_has_its_position() {
         ("value.in == 1", 7, r#"value["in"]"#),
         ("headers.trace-id == 1", 14, r#"["trace-id"]"#),
         ("timestamp > '2026-01-01'", 13, "milliseconds"),
+        (".bytes(key) == b''", 7, "the functions are"),
         ("key.lower() == 'a'", 10, "the functions are"),
         ("value.map(a, a) == []", 10, "the functions are"),
         ("[value] == []", 1, "constants"),

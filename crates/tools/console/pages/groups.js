@@ -129,6 +129,23 @@ export function group(page) {
   }
 }
 
+/** A position and a shift. Typing in one clears the other. */
+function goalFields(distance) {
+  const position = textField('New position', 'to', {
+    hint: 'beginning, end, an offset, -N for N messages before the end, an age (10m), ' +
+      `or a time in ${zone} (2026-01-31 12:00)`,
+  })
+  const shift = textField('Or shift by', 'shift', {
+    type: 'number',
+    value: distance,
+    hint: '1 skips the next message. A negative number goes back by that many offsets.',
+  })
+
+  position.oninput = () => Object.assign(shift.control, { value: '' })
+  shift.oninput = () => Object.assign(position.control, { value: '' })
+  return [position, shift]
+}
+
 /** `initial` may have the values of the fields `topic`, `partition` and `shift`. */
 const resetDialog = (group, { topics = [], members = 0 }, initial = {}) => ({
   title: `Reset the offsets of ${group}`,
@@ -140,15 +157,7 @@ const resetDialog = (group, { topics = [], members = 0 }, initial = {}) => ({
         [['', 'All topics of the group'], ...topics.map((it) => [it, it])], initial.topic),
       textField('Partition', 'partition',
         { type: 'number', min: 0, max: 2 ** 31 - 1, placeholder: 'all', value: initial.partition })),
-    textField('New position', 'to', {
-      hint: 'beginning, end, an offset, -N for N messages before the end, an age (10m), ' +
-        `or a time in ${zone} (2026-01-31 12:00)`,
-    }),
-    textField('Or shift by', 'shift', {
-      type: 'number',
-      value: initial.shift,
-      hint: '1 skips the next message. A negative number goes back by that many offsets.',
-    }),
+    ...goalFields(initial.shift),
   ],
   submit: 'Preview',
   async run({ topic, partition, to, shift }) {

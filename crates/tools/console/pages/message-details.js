@@ -122,7 +122,8 @@ function full(data, { topic, root, isJson }) {
 
   const nodes = ['']
   for (const piece of pieces(json, root)) {
-    if (piece.path && piece.json.length <= PREVIEW_MAX && nodes.length < 2 * FIELDS_MAX) {
+    const isShort = piece.path && Math.max(piece.path.length, piece.json.length) <= PREVIEW_MAX
+    if (isShort && nodes.length < 2 * FIELDS_MAX) {
       nodes.push(fieldButton(topic, piece, piece.json), '')
     } else {
       nodes[nodes.length - 1] += piece.json ?? piece

@@ -53,8 +53,9 @@ function deadLetters(page, found) {
   const all = link(topic, ['topics', topic])
   if (letters.length === 0 && complete) return empty('No dead letter in ', all, ' is waiting.')
   return [
+    !complete && notice('plain', 'Only the oldest dead letters are shown. Search ', all,
+      ' for the others.'),
     letters.length > 0 && letterTable(page, topic, letters),
-    !complete && h('p', {}, 'Only the oldest are shown. Search ', all, ' for the others.'),
   ]
 }
 

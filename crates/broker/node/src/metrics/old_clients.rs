@@ -24,6 +24,8 @@ const CLIENTS_MAX: usize = 100;
 const PERIOD: Duration = Duration::from_secs(3_600);
 /// A client is reported as stuck for this long after its last fetch that showed it.
 const STUCK_PERIOD: Duration = Duration::from_secs(60);
+/// Many consumers may share a client ID. Only the log names their further partitions.
+const STUCK_MAX: usize = 5;
 /// A consumer that asks this often for the same missing offset does not accept what follows it.
 const REPEATS_OF_STUCK: u8 = 10;
 /// The counts of fetches at gaps are forgotten when there are this many.
@@ -53,8 +55,8 @@ struct Client {
     is_refused: bool,
     /// Such as `Fetch 3`, or `OffsetFetch 0 refused`.
     requests: BTreeSet<String>,
-    /// When it last could not get past an offset, and where and why.
-    stuck: Option<(MonotonicMs, String)>,
+    /// Where and why it cannot get past an offset, and when that was last seen.
+    stuck: BTreeMap<String, MonotonicMs>,
 }
 
 impl OldClients {
@@ -92,7 +94,10 @@ impl OldClients {
     /// Notes where and why a client whose request was counted cannot continue.
     pub fn note_stuck(&self, client_id: &str, problem: String, now: MonotonicMs) {
         if let Some(client) = self.recent.lock().get_mut(client_id) {
-            client.stuck = Some((now, problem));
+            client.forget_old_problems(now);
+            if client.stuck.len() < STUCK_MAX || client.stuck.contains_key(&problem) {
+                client.stuck.insert(problem, now);
+            }
         }
     }
 
@@ -116,7 +121,7 @@ impl OldClients {
             last_request: now,
             is_refused,
             requests: BTreeSet::new(),
-            stuck: None,
+            stuck: BTreeMap::new(),
         });
         client.last_address = address;
         client.last_request = now;
@@ -139,24 +144,30 @@ impl OldClients {
         let mut recent = self.recent.lock();
         recent.retain(|_, client| now.since(client.last_request) <= PERIOD);
         for client in recent.values_mut() {
-            client.stuck.take_if(|(time, _)| now.since(*time) > STUCK_PERIOD);
+            client.forget_old_problems(now);
         }
 
         let mut clients: Vec<_> = recent.iter().collect();
-        clients.sort_by_key(|(_, client)| (client.stuck.is_none(), !client.is_refused));
+        clients.sort_by_key(|(_, client)| (client.stuck.is_empty(), !client.is_refused));
         clients.into_iter().map(|(id, client)| client.describe(id)).collect()
     }
 }
 
 impl Client {
+    fn forget_old_problems(&mut self, now: MonotonicMs) {
+        self.stuck.retain(|_, time| now.since(*time) <= STUCK_PERIOD);
+    }
+
     fn describe(&self, id: &str) -> String {
         let requests: Vec<&str> = self.requests.iter().map(String::as_str).collect();
         let client = format!("{id:?} at {} ({})", self.last_address, requests.join(", "));
 
-        match &self.stuck {
-            Some((_, problem)) => format!("{client}, which {problem}"),
-            None => client,
+        if self.stuck.is_empty() {
+            return client;
         }
+        let problems: Vec<&str> = self.stuck.keys().map(String::as_str).collect();
+        let more = if problems.len() == STUCK_MAX { ". The log may name more" } else { "" };
+        format!("{client}, which {}{more}", problems.join(". It "))
     }
 }
 
@@ -193,9 +204,14 @@ mod tests {
 
         assert!((0..100).all(|offset| !clients.note_gap(("t", offset))));
         assert_eq!((1..100).position(|_| clients.note_gap(("t", 100))), Some(9));
-        clients.note_stuck("b", "is stuck".to_owned(), now);
+        for problem in ["is stuck at 1", "is stuck at 2", "is stuck at 1"] {
+            clients.note_stuck("b", problem.to_owned(), now);
+        }
 
-        assert_eq!(clients.describe(now)[0], r#""b" at 10.0.0.1 (Fetch 1), which is stuck"#);
+        assert_eq!(
+            clients.describe(now)[0],
+            r#""b" at 10.0.0.1 (Fetch 1), which is stuck at 1. It is stuck at 2"#
+        );
         assert_eq!(
             clients.describe(now.after(2 * STUCK_PERIOD))[1],
             r#""b" at 10.0.0.1 (Fetch 1)"#

@@ -102,7 +102,9 @@ fn shifted(
     }
 
     if distance > 0 {
-        from.iter_mut().for_each(|(partition, offset)| *offset = clamp(partition, *offset));
+        for (partition, offset) in &mut from {
+            *offset = clamp(partition, *offset);
+        }
         from = next_records(client, &from, distance)?;
     }
     for (partition, offset) in &mut from {
@@ -114,13 +116,17 @@ fn shifted(
 /// Moves `committed` past transaction markers and compacted offsets, so that a shift by one skips a
 /// record. Fails at aborted records, which only some consumers get.
 fn next_records(client: &mut Client, committed: &Offsets, distance: i64) -> Result<Offsets> {
-    let next = unread::next_records(client, committed)?;
+    let mut next = unread::next_records(client, committed)?;
 
-    for (partition, offset) in next.iter().filter(|(name, offset)| **offset > committed[*name]) {
-        let records = partition_io::read(client, partition, committed[partition])?.records;
-        if let Some(aborted) = records.first().map(|record| record.offset.0)
-            && aborted < *offset
-        {
+    for (partition, offset) in &mut next {
+        let after_aborted = *offset;
+        let first = first_record(client, partition, committed[partition])?;
+        *offset = match first {
+            Some(first) if first >= after_aborted => first,
+            _ => first_record(client, partition, after_aborted)?.unwrap_or(after_aborted),
+        };
+
+        if let Some(aborted) = first.filter(|first| *first < after_aborted) {
             let (topic, index) = partition;
             return fail!(
                 "nothing was changed, because offset {aborted} of {topic}-{index} is an aborted \
@@ -132,6 +138,11 @@ fn next_records(client: &mut Client, committed: &Offsets, distance: i64) -> Resu
         }
     }
     Ok(next)
+}
+
+/// The offset of the first record in a fetch at `from`, also if it is aborted.
+fn first_record(client: &mut Client, partition: &PartitionName, from: i64) -> Result<Option<i64>> {
+    Ok(partition_io::read(client, partition, from)?.records.first().map(|record| record.offset.0))
 }
 
 /// Whether the group is a share group. `share` is the flag that decides this for a new group.

@@ -10,7 +10,7 @@ use gofka_core::error::ErrorCode;
 use gofka_core::record::{self, Batch, BatchError, HeaderRef, NewRecord, Record};
 
 use crate::range_reader::{Event, OPEN_END, RangeReader};
-use crate::{Result, clock, fail};
+use crate::{Error, Result, clock, fail};
 
 /// The size limit of a batch after decompression.
 const DECOMPRESSED_BYTES_MAX: usize = 256 << 20;
@@ -68,6 +68,18 @@ pub fn read(client: &mut Client, partition: &PartitionName, from: i64) -> Result
         ),
         _ => Ok(Fetched { offsets, records: all }),
     }
+}
+
+/// An idempotent producer. Brokers give it to users who may write to any topic, but their refusal
+/// names the cluster, so the error names `topics` instead.
+pub(super) fn producer(client: &mut Client, topics: &str) -> Result<Producer> {
+    wait(Producer::idempotent(client)).map_err(Error::from).map_err(|error| {
+        if !error.is(ErrorCode::ClusterAuthorizationFailed) {
+            return error;
+        }
+        let why = format!("the current user lacks Write permission on {topics}");
+        Error::new(ErrorCode::TopicAuthorizationFailed, why)
+    })
 }
 
 /// Appends `records` as one batch with the current time. `index` wraps around if the topic has

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use gofka_client::Offsets;
-use gofka_client::blocking::{Client, wait};
+use gofka_client::blocking::Client;
 use gofka_client::produce::Producer;
 use gofka_core::error::ErrorCode;
 use gofka_core::record::Record;
@@ -101,7 +101,7 @@ impl Redrive {
         plan: &Plan,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<List> {
-        let sending = (wait(Producer::idempotent(client))?, is_stopped);
+        let sending = (partition_io::producer(client, "the jobs' topics")?, is_stopped);
         Ok(list(&Pass::new(self, client, Some(sending)).run(&plan.begins, &plan.ends)?))
     }
 }

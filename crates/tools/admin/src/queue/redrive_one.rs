@@ -5,8 +5,7 @@
 use std::str::FromStr;
 
 use gofka_client::Offsets;
-use gofka_client::blocking::{Client, wait};
-use gofka_client::produce::Producer;
+use gofka_client::blocking::Client;
 use gofka_core::record::Record;
 
 use super::dead_letter::DeadLetter;
@@ -64,9 +63,19 @@ impl Plan {
         let begins = offsets::resolve(client, &topics, OffsetSpec::Beginning)?;
         let sent = shares::starts(client, &progress_group(&group))?.offsets;
 
-        let mut found: Option<(DeadLetter, _, Place)> = None;
+        // Those that were sent are read last, because they are usually most of the topic.
+        let mut ranges = Vec::new();
+        let mut sent_ranges = Vec::new();
         for (partition, end) in offsets::resolve(client, &topics, OffsetSpec::End)? {
-            let mut next = begins.get(&partition).copied().unwrap_or(0);
+            let begin = begins.get(&partition).copied().unwrap_or(0);
+            let sent_end = sent.get(&partition).map_or(begin, |sent| begin.max(*sent));
+            ranges.push((partition.clone(), sent_end, end));
+            sent_ranges.push((partition, begin, sent_end.min(end)));
+        }
+        ranges.append(&mut sent_ranges);
+
+        let mut found: Option<(DeadLetter, _, Place)> = None;
+        for (partition, mut next, end) in ranges {
             let sent_end = sent.get(&partition).copied().unwrap_or(0);
             let mut unsent = Place::Next;
 
@@ -129,8 +138,8 @@ impl Plan {
     }
 
     pub fn send(self, client: &mut Client) -> Result<()> {
-        let mut producer = wait(Producer::idempotent(client))?;
         let (topic, index) = &self.id.source;
+        let mut producer = partition_io::producer(client, topic)?;
         partition_io::write(client, &mut producer, (topic, *index), &[self.job])?;
 
         if self.place != Place::Next {

@@ -96,7 +96,7 @@ impl<'a> Unsent<'a> {
     }
 
     fn job_of(&mut self, letter: DeadLetter) -> Option<Record> {
-        if letter.has_copy() {
+        if letter.has_copy() || clock::timer_now() > self.deadline {
             return letter.into_job(None);
         }
 

@@ -4,7 +4,7 @@ use gofka_admin::record_json::from_hex;
 use gofka_admin::{Result, clock};
 use gofka_core::record::RecordView;
 use gofka_core::text_search::TextSearch;
-use gofka_filter::{Data, Filter, Record};
+use gofka_filter::{Data, Filter, HEADERS_MAX, Record};
 use memchr::memmem::Finder;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -15,6 +15,8 @@ use super::scan::Scanned;
 
 /// The maximum size of a search text.
 const TEXT_BYTES_MAX: usize = 1_000;
+/// A single byte is in most binary data.
+const HEX_BYTES_MIN: usize = 2;
 /// Separates a header's name from its value in a search text.
 const HEADER_SEPARATOR: char = '=';
 
@@ -85,7 +87,7 @@ impl TextMatcher {
         let search = TextSearch::new(text, *match_case);
         let (header, undecoded) = Default::default();
         let digits: String = text.split_whitespace().collect();
-        let binary = from_hex(&digits).filter(|bytes| !bytes.is_empty());
+        let binary = from_hex(&digits).filter(|bytes| bytes.len() >= HEX_BYTES_MIN);
         let binary = binary.map(|bytes| Finder::new(&bytes).into_owned());
         Ok(Self { search, binary, field: *field, may_span_header, header, undecoded })
     }
@@ -131,11 +133,18 @@ impl TextMatcher {
     }
 
     fn matches_bytes(&mut self, record: &RecordView<'_>) -> bool {
+        let has_headers = matches!(self.field, Field::Any | Field::Header);
+        if has_headers
+            && record.headers().any(|(_, value)| self.matches_hex(value.unwrap_or_default()))
+        {
+            return true;
+        }
+
         let Self { search, field, header, .. } = self;
         if field.parts().iter().filter_map(|part| part.of(record)).any(|data| search.is_in(data)) {
             return true;
         }
-        matches!(field, Field::Any | Field::Header)
+        has_headers
             && record.headers().any(|(name, value)| {
                 header.clear();
                 header.extend_from_slice(name);
@@ -193,7 +202,11 @@ fn fulfils(filter: &mut Filter, scanned: &Scanned<'_>, decoding: &mut Decoding) 
     let Scanned { topic, partition, header, record } = scanned;
     let [key, value] = Part::BOTH
         .map(|part| if filter.reads(part.name()) { decoding.decode(part, record) } else { None });
-    let headers = if filter.reads("headers") { record.headers().collect() } else { Vec::new() };
+    let headers = if filter.reads("headers") {
+        record.headers().take(HEADERS_MAX + 1).collect()
+    } else {
+        Vec::new()
+    };
 
     filter.matches(&Record {
         topic,

@@ -27,7 +27,13 @@ pub(crate) fn list(settings: &ClientSettings, schemas: &Schemas, group: &str) ->
 
     // A user may be allowed to see the jobs, but not the dead letter topic.
     let letters = dead_letters(&mut client, schemas, group);
-    let letters = letters.unwrap_or_else(|why| json!({ "error": why.message }));
+    let letters = letters.unwrap_or_else(|why| {
+        let needs = format!(
+            ". This list needs DescribeConfigs on group {group}, Read on its dead letter topic, \
+             and Read on group {group}.redrive"
+        );
+        json!({ "error": format!("{}{}", why.message, if why.is_denial() { &needs } else { "" }) })
+    });
     Ok(json!({"jobs": jobs.to_json(), "limit": JOBS_MAX, "dead_letters": letters}))
 }
 

@@ -195,7 +195,8 @@ impl Change for EmptyTopic {
         let is_only_compacted =
             |row: &Value| row["setting"] == "cleanup.policy" && row["value"] == "compact";
         if rows.as_array().is_some_and(|rows| rows.iter().any(is_only_compacted)) {
-            let why = "the topic is only compacted; first set its cleanup.policy to compact,delete";
+            let why = "the topic is only compacted. Set its cleanup.policy to compact,delete, \
+                       empty it, and set the policy back, because retention applies meanwhile";
             return Err(invalid(why));
         }
 
@@ -207,8 +208,13 @@ impl Change for EmptyTopic {
         for (partition, end) in &mut ends {
             let start = starts.get(partition).copied().unwrap_or(0);
             if let Some(previewed) = &self.offsets {
-                *end =
-                    previewed.get(&partition.1).map_or(start, |offset| *offset.min(end)).max(start);
+                let previewed = previewed.get(&partition.1).copied().unwrap_or(start);
+                if previewed > *end {
+                    let why = "nothing was deleted, because the topic now ends earlier than in the \
+                               preview. It may have been created again";
+                    return Err(invalid(why));
+                }
+                *end = previewed.max(start);
             }
             messages += *end - start;
             new_starts.insert(partition.1, *end);

@@ -187,7 +187,7 @@ fn write_json(
                     SchemaId::Guid(guid) => guid_text(guid).into(),
                 };
                 outcomes.insert(format!("{}_schema_id", part.name()), id);
-            } else if !matches!(parts.decoder(part), Some(Decoder::Text | Decoder::Json)) {
+            } else if parts.decoder(part) != Some(Decoder::Text) {
                 // `gofka produce` refuses this field, because it would write other bytes.
                 outcomes.insert(format!("{}_decoded", part.name()), true.into());
             }

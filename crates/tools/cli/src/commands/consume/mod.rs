@@ -146,8 +146,10 @@ impl ConsumeArgs {
         if self.null.is_some() && matches!(self.output, Format::Json) {
             return fail!("--null does not apply to --output json, which writes null as null");
         }
-        let selection =
-            self.expression.as_ref().map(|text| Selection::new(text, self.to.is_none()));
+        let selection = self
+            .expression
+            .as_ref()
+            .map(|text| Selection::new(text, self.to.is_none(), self.group.is_some()));
         let selection = selection.transpose()?;
         let pattern = self.pattern.as_deref().map(PatternSubscription::new).transpose()?;
 

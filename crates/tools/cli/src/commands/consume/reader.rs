@@ -29,6 +29,8 @@ use crate::{Interrupt, Stop, progress, quorum_loss, say};
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// Output is flushed above this size, and whenever no more records are available.
 const BUFFER_BYTES: usize = 64 << 10;
+/// Rare matches of a long scan are flushed after this time.
+const MATCH_DELAY_MAX: Duration = Duration::from_millis(200);
 /// After this long without new output, the group's offsets are moved past transaction markers.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A member that has no partitions after these seconds asks whether the cluster has a quorum.
@@ -225,7 +227,7 @@ impl Reader {
                         out.flush(consumer)?;
                         return Err(stop);
                     }
-                    if out.buffer.len() > out.buffer_bytes() {
+                    if out.is_flush_due() {
                         out.flush(consumer)?;
                     }
                 }
@@ -292,8 +294,10 @@ struct Out {
 }
 
 impl Out {
-    fn buffer_bytes(&self) -> usize {
-        if self.is_group { GROUP_BUFFER_BYTES } else { BUFFER_BYTES }
+    fn is_flush_due(&self) -> bool {
+        let bytes_max = if self.is_group { GROUP_BUFFER_BYTES } else { BUFFER_BYTES };
+        self.buffer.len() > bytes_max
+            || (self.selection().is_some() && self.stored_at.elapsed() > MATCH_DELAY_MAX)
     }
 
     fn selection(&self) -> Option<&Selection> {

@@ -1,7 +1,7 @@
 //! `gofka consume --where`: selects records, and reports those that the expression fails on.
 
 use gofka_admin::registry::one_line;
-use gofka_admin::{Result, clock};
+use gofka_admin::{Result, clock, fail};
 use gofka_filter::{Data, Filter, Reason, Record};
 use rdkafka::message::{BorrowedMessage, Message as _};
 
@@ -12,16 +12,18 @@ pub(super) struct Selection {
     filter: Filter,
     /// Whether the command waits for new records, so that a report at its end would be late.
     is_endless: bool,
+    /// Whether a group commits the records that do not match.
+    is_group: bool,
 }
 
 impl Selection {
-    pub(super) fn new(expression: &str, is_endless: bool) -> Result<Self> {
+    pub(super) fn new(expression: &str, is_endless: bool, is_group: bool) -> Result<Self> {
         let filter = Filter::new(expression, clock::timer_now).map_err(|mistake| {
             let line = expression.replace(char::is_control, " ");
             format!("--where: {mistake}\n  {line}\n  {:>width$}", '^', width = mistake.position)
         })?;
 
-        Ok(Self { filter, is_endless })
+        Ok(Self { filter, is_endless, is_group })
     }
 
     pub(super) fn matches(
@@ -38,6 +40,19 @@ impl Selection {
         };
         let key = decode(Part::Key)?;
         let value = decode(Part::Value)?;
+
+        // The schema may only be hidden from this user, and the group would lose the record.
+        for (part, outcome) in [(Part::Key, &key), (Part::Value, &value)] {
+            if let (true, Outcome::UnknownId(why)) = (self.is_group, outcome) {
+                return fail!(
+                    "{}. The group stops before that record. If it has no schema, name its format \
+                     with --{}-as",
+                    part.failure(record, why),
+                    part.name()
+                );
+            }
+        }
+
         let headers =
             if self.filter.reads("headers") { headers(record).collect() } else { Vec::new() };
 

@@ -5,9 +5,9 @@
 use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
-use gofka_admin::ConnectionSettings;
 use gofka_admin::record_json::{Data, Record};
 use gofka_admin::registry::schema_id;
+use gofka_admin::{ConnectionSettings, clock};
 
 use crate::registry_connection::RegistryFlag;
 use crate::say;
@@ -66,8 +66,9 @@ impl<'a> PlainJson<'a> {
     }
 
     pub(super) fn finish(self) {
+        let since = clock::timer_now();
         for ended in self.checks.into_iter().flatten() {
-            let _ = ended.recv_timeout(WAIT_MAX);
+            let _ = ended.recv_timeout(WAIT_MAX.saturating_sub(since.elapsed()));
         }
     }
 }
