@@ -9,14 +9,12 @@ use cel::parser::Parser;
 
 use crate::evaluate::{Binary, Node, Quantifier, Unary};
 use crate::fields::Fields;
-use crate::mistake::Mistake;
+use crate::mistake::{Mistake, NESTING_MAX};
 use crate::number::{Arithmetic, Number};
 use crate::pattern::Pattern;
 use crate::value::Value;
 
 const CHARACTERS_MAX: usize = 2_000;
-/// The levels of brackets. The parser takes much stack for each.
-const NESTING_MAX: u16 = 12;
 /// The levels of operators and fields.
 const DEPTH_MAX: usize = 32;
 const PATTERNS_MAX: usize = 8;

@@ -2,6 +2,9 @@
 
 use cel::ParseError;
 
+/// The levels of brackets. The parser takes much stack for each.
+pub(crate) const NESTING_MAX: u16 = 12;
+
 /// An expression that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the expression has a mistake at character {position}: {problem}")]
@@ -15,6 +18,13 @@ pub struct Mistake {
 impl Mistake {
     /// Rewords an error of the parser, whose own text lists the names of its tokens.
     pub(crate) fn from_parser(expression: &str, error: &ParseError) -> Self {
+        // The parser has no type for this error, and gives it no true position.
+        if error.msg.contains("Recursion limit") {
+            let problem =
+                format!("brackets or operators are nested in more than {NESTING_MAX} levels");
+            return Self { position: 1, problem };
+        }
+
         let (line, column) = error.pos;
         let earlier_lines = expression.split('\n').take(usize::try_from(line - 1).unwrap_or(0));
         let line_start: usize = earlier_lines.map(|line| line.chars().count() + 1).sum();
@@ -24,9 +34,7 @@ impl Mistake {
         let follows_dot = expression.chars().take(index).last() == Some('.');
         let problem = advice(rest.trim_end(), follows_dot).unwrap_or_else(|| {
             let text = error.msg.trim_start_matches("Syntax error: ");
-            let text =
-                text.replace("Recursion limit", "the limit of nested brackets and operators");
-            text.split(" expecting ").next().unwrap_or(&text).to_owned()
+            text.split(" expecting ").next().unwrap_or(text).to_owned()
         });
         Self { position: index + 1, problem }
     }

@@ -28,6 +28,14 @@ impl Number {
         }
     }
 
+    /// The number in a string, which may also have a plus or leading zeros.
+    pub(crate) fn from_string(text: &str) -> Option<Self> {
+        match text.parse() {
+            Ok(integer) => Some(Self::Integer(integer)),
+            Err(_) => text.parse().ok().filter(|double: &f64| double.is_finite()).map(Self::Double),
+        }
+    }
+
     pub(crate) fn to_double(self) -> f64 {
         match self {
             Self::Integer(integer) => integer as f64,
@@ -46,7 +54,11 @@ impl Number {
     pub(crate) fn compare(self, other: Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Integer(left), Self::Integer(right)) => Some(left.cmp(&right)),
-            _ => self.to_double().partial_cmp(&other.to_double()),
+            // A large integer is rounded on its way to a double.
+            _ => match self.to_double().partial_cmp(&other.to_double())? {
+                Ordering::Equal => Some(self.truncated().cmp(&other.truncated())),
+                order => Some(order),
+            },
         }
     }
 

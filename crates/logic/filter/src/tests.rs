@@ -67,6 +67,8 @@ fn an_expression_sees_all_parts_of_a_record() {
         "value.items[0] != value.items[1] && value.items == value.items && [1, [2]] == [1.0, [2u]]",
         "key == b'4711' && has(value.to.city)",
         "!has(value.items[0].missing) && 'city' in value.to",
+        "'007' == 7 && int('007') == 7 && '01.5' < 2 && '007' != '7' && 'NaN' != 0",
+        "value.id > 9007199254740992.0 && value.id != 9007199254740992.0 && 0.5 == 0.5",
         "value.missing == 1 || value.count == 3",
         "value.count == 3\r\n  && value.total < 181\r\n",
     ] {
@@ -186,6 +188,7 @@ fn a_mistake_has_its_position() {
         ("headers.trace-id == 1", 14, r#"["trace-id"]"#),
         ("timestamp > '2026-01-01'", 13, "milliseconds"),
         (".bytes(key) == b''", 7, "the functions are"),
+        ("(((((((((((((true)))))))))))))", 1, "more than 12 levels"),
         ("key.lower() == 'a'", 10, "the functions are"),
         ("value.map(a, a) == []", 10, "the functions are"),
         ("[value] == []", 1, "constants"),

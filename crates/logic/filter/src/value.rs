@@ -48,7 +48,7 @@ impl<'a> Value<'a> {
     pub(crate) fn as_number(&self) -> Option<Number> {
         match self {
             Self::Number(number) => Some(*number),
-            Self::Text(text) if text.len() <= NUMBER_BYTES_MAX => Number::parse(text),
+            Self::Text(text) if text.len() <= NUMBER_BYTES_MAX => Number::from_string(text),
             _ => None,
         }
     }
