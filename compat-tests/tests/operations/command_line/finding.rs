@@ -241,3 +241,67 @@ fn a_shift_passes_compacted_offsets() {
     output_at(&shell.broker, "group reset stuck --topic state --to 1");
     assert_eq!(shell.output("group reset stuck --shift-by 1", ""), "state\t0\t1\t4\n");
 }
+
+/// With a property of `-X`, librdkafka reads all records, and no scan does.
+#[test]
+fn a_scan_finds_what_librdkafka_finds() {
+    let shell = Shell::start(Kind::Gofka);
+    shell.output("topic create mixed -p 3", "");
+    shell.output("topic create stamped -p 1 -c message.timestamp.type=LogAppendTime", "");
+    let line = |number: i64| {
+        let value = json!({"total": number, "note": "x".repeat(2000)});
+        format!("{}\n", json!({"value": value, "headers": {"even": (number % 2).to_string()}}))
+    };
+    let lines: String = (0..1500).map(line).collect();
+    shell.output("produce mixed -p 1 --input json -X compression.type=none", &lines);
+    shell.output("produce mixed -p 2 --input json -X compression.type=zstd", &lines);
+    shell.output("produce stamped --input json", &lines);
+
+    let mut client = Client::connect(shell.broker.address());
+    let mut producer = Producer::new(&mut client, Some("writer"));
+    for (end, commits) in [(2, true), (4, false), (6, true)] {
+        let order = batch::of(&[(None, Some(b"{\"total\":100}"))], batch::now_ms());
+        producer.send(&mut client, "mixed", order);
+        producer.end(&mut client, commits);
+        assert!(eventually(Duration::from_secs(60), || client.offset("mixed", 0, -1) == end));
+    }
+
+    let found = |flags: &str| {
+        let search = format!("mixed stamped --where value.total%100==0 --output json {flags}");
+        let mut lines: Vec<String> = select(&shell, &search).0.lines().map(Into::into).collect();
+        lines.sort();
+        lines
+    };
+    for (flags, count) in [("--from 0", 47), ("--from 101", 39), ("--from -1", 0)] {
+        let scanned = found(flags);
+        assert_eq!(scanned.len(), count, "{flags}");
+        assert_eq!(scanned, found(&format!("{flags} -X fetch.wait.max.ms=100")), "{flags}");
+    }
+    assert_eq!(found("-n 20").len(), 20);
+
+    let range = "consume mixed -p 1 --from 5 --to 8 --where offset!=6 -f %o,";
+    assert_eq!(shell.output(range, ""), "5,7,");
+}
+
+#[test]
+fn a_header_name_that_is_not_utf8_is_shown_with_a_replacement_character() {
+    let shell = Shell::start(Kind::Gofka);
+    shell.output("topic create odd -p 1", "");
+    let mut client = Client::connect(shell.broker.address());
+    let mut producer = Producer::new(&mut client, None);
+    producer.produce(&mut client, "odd", with_header_name(0xff));
+
+    for flags in ["", " --where offset==0", " --where offset==0 -X fetch.wait.max.ms=100"] {
+        assert_eq!(select(&shell, &format!("odd -f %h{flags}")).0, "\u{fffd}=NULL", "{flags}");
+    }
+}
+
+/// A batch of one record, whose only header has this byte as its name. Signing corrects the CRC.
+fn with_header_name(name: u8) -> Vec<u8> {
+    let mut bytes = batch::of(&[(None, Some(b"xxx"))], batch::now_ms());
+
+    // The value of three bytes becomes an empty one, to make room for the header.
+    let value_start = bytes.len() - 5;
+    bytes[value_start..].copy_from_slice(&[0, 2, 2, name, 1]);
+    bytes
+}

@@ -8,6 +8,7 @@ mod cluster_flags;
 mod command_line;
 mod commands;
 mod confirm;
+mod consumed;
 mod dev_directory;
 #[cfg(test)]
 mod documents;

@@ -77,7 +77,11 @@ pub(crate) fn set_count(done: u64, length: u64) {
 
 /// One more record.
 pub(crate) fn advance() {
-    LINE.inc(1);
+    advance_by(1);
+}
+
+pub(crate) fn advance_by(records: u64) {
+    LINE.inc(records);
 }
 
 /// Counts these items, such as `groups`, as they are iterated.

@@ -4,9 +4,9 @@ use std::io::{self, Write};
 
 use gofka_admin::record_json::{Data, Record};
 use gofka_filter::hex;
-use rdkafka::message::{Headers as _, Message};
 
 use crate::commands::kafka_tool::console::formatter::Formatter;
+use crate::consumed::Consumed;
 
 /// How a record is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,12 +127,12 @@ impl RecordFormat {
     pub(crate) fn write(
         &self,
         out: &mut Vec<u8>,
-        record: &impl Message,
+        record: &Consumed<'_>,
         null: &[u8],
     ) -> io::Result<()> {
         match self {
-            Self::Raw => out.extend_from_slice(record.payload().unwrap_or(null)),
-            Self::Hex => match record.payload() {
+            Self::Raw => out.extend_from_slice(record.value.unwrap_or(null)),
+            Self::Hex => match record.value {
                 Some(value) => out.extend_from_slice(hex(value).as_bytes()),
                 None => out.extend_from_slice(null),
             },
@@ -148,42 +148,41 @@ impl RecordFormat {
 }
 
 /// A record with everything that belongs to it.
-pub(crate) fn json(record: &impl Message) -> Record<'_> {
-    let headers = record.headers().into_iter().flat_map(|headers| headers.iter());
+pub(crate) fn json<'a>(record: &Consumed<'a>) -> Record<'a> {
+    let named = |(name, value)| (String::from_utf8_lossy(name), Option::map(value, Data::of));
     Record {
-        topic: Some(record.topic().into()),
-        partition: Some(record.partition()),
-        offset: Some(record.offset()),
-        timestamp: record.timestamp().to_millis(),
-        key: record.key().map(Data::of),
-        value: record.payload().map(Data::of),
-        headers: headers.map(|header| (header.key.into(), header.value.map(Data::of))).collect(),
+        topic: Some(record.topic.into()),
+        partition: Some(record.partition),
+        offset: Some(record.offset),
+        timestamp: record.timestamp.to_millis(),
+        key: record.key.map(Data::of),
+        value: record.value.map(Data::of),
+        headers: record.headers.iter().copied().map(named).collect(),
     }
 }
 
 impl Part {
-    fn write(&self, out: &mut Vec<u8>, record: &impl Message, null: &[u8]) -> io::Result<()> {
+    fn write(&self, out: &mut Vec<u8>, record: &Consumed<'_>, null: &[u8]) -> io::Result<()> {
         // The length of null is -1, as in kcat.
         let length = |data: Option<&[u8]>| data.map_or(-1, |data| data.len() as i32);
         match self {
             Self::Bytes(bytes) => out.extend_from_slice(bytes),
-            Self::Topic => out.extend_from_slice(record.topic().as_bytes()),
-            Self::Partition => write!(out, "{}", record.partition())?,
-            Self::Offset => write!(out, "{}", record.offset())?,
-            Self::Timestamp => write!(out, "{}", record.timestamp().to_millis().unwrap_or(-1))?,
-            Self::Key => out.extend_from_slice(record.key().unwrap_or(null)),
-            Self::KeyLength => write!(out, "{}", length(record.key()))?,
-            Self::Value => out.extend_from_slice(record.payload().unwrap_or(null)),
-            Self::ValueLength => write!(out, "{}", length(record.payload()))?,
+            Self::Topic => out.extend_from_slice(record.topic.as_bytes()),
+            Self::Partition => write!(out, "{}", record.partition)?,
+            Self::Offset => write!(out, "{}", record.offset)?,
+            Self::Timestamp => write!(out, "{}", record.timestamp.to_millis().unwrap_or(-1))?,
+            Self::Key => out.extend_from_slice(record.key.unwrap_or(null)),
+            Self::KeyLength => write!(out, "{}", length(record.key))?,
+            Self::Value => out.extend_from_slice(record.value.unwrap_or(null)),
+            Self::ValueLength => write!(out, "{}", length(record.value))?,
             Self::ValueLengthBinary => {
-                out.extend_from_slice(&length(record.payload()).to_be_bytes());
+                out.extend_from_slice(&length(record.value).to_be_bytes());
             }
             Self::Headers => {
-                let headers = record.headers().into_iter().flat_map(|headers| headers.iter());
-                for (index, header) in headers.enumerate() {
+                for (index, (name, value)) in record.headers.iter().enumerate() {
                     let comma = if index > 0 { "," } else { "" };
-                    write!(out, "{comma}{}=", header.key)?;
-                    out.extend_from_slice(header.value.unwrap_or(b"NULL"));
+                    write!(out, "{comma}{}=", String::from_utf8_lossy(name))?;
+                    out.extend_from_slice(value.unwrap_or(b"NULL"));
                 }
             }
         }
@@ -194,20 +193,22 @@ impl Part {
 #[cfg(test)]
 mod tests {
     use rdkafka::Timestamp;
-    use rdkafka::message::{Header, OwnedHeaders, OwnedMessage};
 
     use super::*;
 
-    fn record(value: Option<&[u8]>) -> OwnedMessage {
-        let headers = OwnedHeaders::new()
-            .insert(Header { key: "a", value: Some("1") })
-            .insert(Header { key: "a", value: None::<&str> });
-        let (value, key) = (value.map(<[u8]>::to_vec), Some(b"k".to_vec()));
-        let time = Timestamp::CreateTime(5);
-        OwnedMessage::new(value, key, "t".to_owned(), time, 3, 9, Some(headers))
+    fn record(value: Option<&[u8]>) -> Consumed<'_> {
+        Consumed {
+            topic: "t",
+            partition: 3,
+            offset: 9,
+            timestamp: Timestamp::CreateTime(5),
+            key: Some(b"k"),
+            value,
+            headers: vec![(b"a", Some(b"1")), (b"a", None)],
+        }
     }
 
-    fn written(shape: &RecordFormat, record: &OwnedMessage) -> String {
+    fn written(shape: &RecordFormat, record: &Consumed<'_>) -> String {
         let mut out = Vec::new();
         shape.write(&mut out, record, b"").unwrap();
         String::from_utf8_lossy(&out).into_owned()

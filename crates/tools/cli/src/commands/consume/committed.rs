@@ -26,6 +26,8 @@ pub(crate) struct Committed<'a> {
     pub(crate) topics: &'a [MetadataResponseTopic],
     /// How long a transaction may block reading.
     pub(crate) wait_max: Duration,
+    /// Whether [`Reader::scan`] reads as much as it can.
+    pub(crate) scans: bool,
 }
 
 impl Committed<'_> {
@@ -42,6 +44,9 @@ impl Committed<'_> {
             let mut until = from.clone();
             for (partition, end) in &mut until {
                 *end = stable.get(partition).map_or(*end, |stable| *stable.min(&to[partition]));
+            }
+            if self.scans {
+                reader.scan(client, self.topics, &mut from, &until)?;
             }
             reader.read(&from, &until)?;
             for (partition, begin) in &mut from {

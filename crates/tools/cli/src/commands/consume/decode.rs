@@ -9,13 +9,13 @@ use gofka_admin::registry::guid_text;
 use gofka_admin::{Result, fail};
 use gofka_filter::{Decoded, Decoder};
 use gofka_schema::framing::SchemaId;
-use rdkafka::message::{BorrowedHeaders, BorrowedMessage, Message, OwnedMessage};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 
 use super::parts::{Outcome, Part, Parts};
 use super::selection::Selection;
+use crate::consumed::Consumed;
 use crate::record_format::{self, RecordFormat};
 use crate::{Stop, say};
 
@@ -68,7 +68,7 @@ impl Decoding {
         })
     }
 
-    pub(super) fn matches(&mut self, record: &BorrowedMessage<'_>) -> Result<bool> {
+    pub(super) fn matches(&mut self, record: &Consumed<'_>) -> Result<bool> {
         match &mut self.selection {
             Some(selection) => selection.matches(&mut self.parts, record),
             None => Ok(true),
@@ -80,7 +80,7 @@ impl Decoding {
         &mut self,
         shape: &RecordFormat,
         out: &mut Vec<u8>,
-        record: &BorrowedMessage<'_>,
+        record: &Consumed<'_>,
     ) -> Result<(), Stop> {
         let key = self.decode(shape, Part::Key, record)?;
         let value = self.decode(shape, Part::Value, record)?;
@@ -92,19 +92,14 @@ impl Decoding {
                 .map_err(|error| Stop::from(format!("cannot write a record as JSON: {error}")));
         }
 
-        let bytes = |outcome: Outcome, data: Option<&[u8]>| match outcome {
-            Outcome::Decoded(decoded, _) => Some(decoded.text().into()),
-            _ => data.map(<[u8]>::to_vec),
+        let text = |outcome: Outcome| match outcome {
+            Outcome::Decoded(decoded, _) => Some(decoded.text().as_bytes().to_vec()),
+            _ => None,
         };
-        let shown = OwnedMessage::new(
-            bytes(value, record.payload()),
-            bytes(key, record.key()),
-            record.topic().to_owned(),
-            record.timestamp(),
-            record.partition(),
-            record.offset(),
-            record.headers().map(BorrowedHeaders::detach),
-        );
+        let (key, value) = (text(key), text(value));
+        let mut shown = record.clone();
+        shown.key = key.as_deref().or(shown.key);
+        shown.value = value.as_deref().or(shown.value);
         Ok(shape.write(out, &shown, &self.null)?)
     }
 
@@ -122,7 +117,7 @@ impl Decoding {
         &mut self,
         shape: &RecordFormat,
         part: Part,
-        record: &BorrowedMessage<'_>,
+        record: &Consumed<'_>,
     ) -> Result<Outcome> {
         if !is_shown(shape, part) {
             return Ok(Outcome::Plain);
@@ -172,7 +167,7 @@ fn is_shown(shape: &RecordFormat, part: Part) -> bool {
 
 fn write_json(
     out: &mut Vec<u8>,
-    record: &impl Message,
+    record: &Consumed<'_>,
     [decoded_key, decoded_value]: [Outcome; 2],
     parts: &Parts,
 ) -> serde_json::Result<()> {
@@ -204,7 +199,7 @@ fn write_json(
     };
     let (key, value) =
         (field(Part::Key, decoded_key, key)?, field(Part::Value, decoded_value, value)?);
-    let topic = record.topic();
+    let topic = record.topic;
     let line = DecodedRecord { topic, partition, offset, timestamp, key, value, headers, outcomes };
     serde_json::to_writer(&mut *out, &line)?;
     out.push(b'\n');

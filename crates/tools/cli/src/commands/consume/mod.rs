@@ -7,6 +7,7 @@ mod errors;
 mod parts;
 pub(super) mod pattern;
 mod reader;
+mod scan;
 mod selection;
 
 use std::time::Duration;
@@ -212,7 +213,9 @@ impl ConsumeArgs {
         if self.reads_all() {
             return reader.read(&from, &to);
         }
-        Committed { access, topics: &topics, wait_max: self.wait }.read(
+        // A scan would ignore the properties of -X.
+        let scans = self.expression.is_some() && self.settings.is_empty();
+        Committed { access, topics: &topics, wait_max: self.wait, scans }.read(
             &mut client,
             reader,
             from,

@@ -2,10 +2,10 @@
 
 use gofka_admin::Result;
 use gofka_admin::registry::{self, Registry, schema_id};
-use gofka_core::record::HeaderRef;
 use gofka_filter::{Decoded, Decoder};
 use gofka_schema::framing::SchemaId;
-use rdkafka::message::{BorrowedMessage, Headers as _, Message as _};
+
+use crate::consumed::Consumed;
 
 /// The key or the value.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -19,13 +19,13 @@ impl Part {
         if self == Self::Key { "key" } else { "value" }
     }
 
-    pub(super) fn data<'a>(self, record: &'a BorrowedMessage<'_>) -> Option<&'a [u8]> {
-        if self == Self::Key { record.key() } else { record.payload() }
+    pub(super) fn data<'a>(self, record: &Consumed<'a>) -> Option<&'a [u8]> {
+        if self == Self::Key { record.key } else { record.value }
     }
 
     /// The message for a failure to decode this part of `record`.
-    pub(super) fn failure(self, record: &BorrowedMessage<'_>, why: &str) -> String {
-        format!("cannot decode the {} at {}: {why}", self.name(), place(record))
+    pub(super) fn failure(self, record: &Consumed<'_>, why: &str) -> String {
+        format!("cannot decode the {} at {}: {why}", self.name(), record.place())
     }
 }
 
@@ -76,7 +76,7 @@ impl Parts {
     }
 
     /// An error means that the registry is unavailable, and says nothing about the record.
-    pub(super) fn decode(&mut self, part: Part, record: &BorrowedMessage<'_>) -> Result<Outcome> {
+    pub(super) fn decode(&mut self, part: Part, record: &Consumed<'_>) -> Result<Outcome> {
         let Some(data) = part.data(record) else { return Ok(Outcome::Plain) };
         if let Some(decoder) = self.decoder(part) {
             return Ok(match decoder.decode(data) {
@@ -86,7 +86,7 @@ impl Parts {
         }
 
         let is_key = part == Part::Key;
-        if schema_id(is_key, data, headers(record)).is_none() {
+        if schema_id(is_key, data, record.headers.iter().copied()).is_none() {
             return Ok(Outcome::Plain);
         }
 
@@ -97,7 +97,7 @@ impl Parts {
                 &format!("{why}. If it has no schema, name its format with {flag}"),
             )
         })?;
-        let decoded = schemas.decode(record.topic(), is_key, data, headers(record));
+        let decoded = schemas.decode(record.topic, is_key, data, record.headers.iter().copied());
         Ok(match decoded.map_err(|why| part.failure(record, &why.to_string()))? {
             registry::Decoded::Json { id, text } => Outcome::Decoded(Decoded::Json(text), Some(id)),
             registry::Decoded::NoSchema => Outcome::Plain,
@@ -105,14 +105,4 @@ impl Parts {
             registry::Decoded::Failed(why) => Outcome::Failed(why),
         })
     }
-}
-
-pub(super) fn headers<'a>(record: &'a BorrowedMessage<'_>) -> impl Iterator<Item = HeaderRef<'a>> {
-    let headers = record.headers().into_iter().flat_map(|headers| headers.iter());
-    headers.map(|header| (header.key.as_bytes(), header.value))
-}
-
-/// Such as `offset 5 of orders-0`.
-pub(super) fn place(record: &BorrowedMessage<'_>) -> String {
-    format!("offset {} of {}-{}", record.offset(), record.topic(), record.partition())
 }

@@ -10,6 +10,8 @@ use std::time::{Duration, Instant};
 use gofka_admin::groups::unread;
 use gofka_admin::{ConnectionSettings, Result, clock, fail};
 use gofka_client::Offsets;
+use gofka_client::blocking::Client;
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
@@ -20,7 +22,9 @@ use rdkafka::{ClientContext, Offset};
 use super::decode::Decoding;
 use super::errors::{Outage, is_group_denied, is_topic_missing, passes};
 use super::pattern::PatternSubscription;
+use super::scan;
 use super::selection::Selection;
+use crate::consumed::Consumed;
 use crate::librdkafka::plain;
 use crate::record_format::RecordFormat;
 use crate::{Interrupt, Stop, progress, quorum_loss, say};
@@ -147,6 +151,38 @@ impl Reader {
         Ok(())
     }
 
+    /// Like `read`, but faster if few records match. It may leave a rest, and advances `from`.
+    pub(crate) fn scan(
+        &mut self,
+        client: &mut Client,
+        topics: &[MetadataResponseTopic],
+        from: &mut Offsets,
+        to: &Offsets,
+    ) -> Result<(), Stop> {
+        let Self { consumer, interrupt, out, .. } = self;
+        if out.left == 0 {
+            return Ok(());
+        }
+
+        let ended = scan::run(client, topics, from, to, &mut |record| {
+            if interrupt.is_received() {
+                return Err(Stop::Interrupted);
+            }
+            match record {
+                Some(record) => out.take(record)?,
+                None if is_reader_gone() => return Err(Stop::ReaderGone),
+                None => {}
+            }
+            if !out.buffer.is_empty() && out.is_flush_due() {
+                out.flush(consumer)?;
+            }
+            Ok(out.left > 0)
+        });
+
+        out.flush(consumer)?;
+        ended
+    }
+
     /// How many of the requested records have not been read.
     pub(crate) fn left(&self) -> u64 {
         self.out.left
@@ -221,11 +257,12 @@ impl Reader {
                 Some(Ok(record)) => {
                     outage.since = None;
                     silent_since = None;
-                    if is_inside(&record, ends.as_mut())
-                        && let Err(stop) = out.take(&record)
-                    {
-                        out.flush(consumer)?;
-                        return Err(stop);
+                    if is_inside(&record, ends.as_mut()) {
+                        progress::advance();
+                        if let Err(stop) = out.take(&Consumed::of(&record)) {
+                            out.flush(consumer)?;
+                            return Err(stop);
+                        }
                     }
                     if out.is_flush_due() {
                         out.flush(consumer)?;
@@ -304,7 +341,7 @@ impl Out {
         self.decoding.as_ref()?.selection.as_ref()
     }
 
-    fn take(&mut self, record: &BorrowedMessage<'_>) -> Result<(), Stop> {
+    fn take(&mut self, record: &Consumed<'_>) -> Result<(), Stop> {
         if self.decoding.as_mut().map_or(Ok(true), |decoding| decoding.matches(record))? {
             match &mut self.decoding {
                 Some(decoding) => decoding.write(&self.shape, &mut self.buffer, record)?,
@@ -313,10 +350,8 @@ impl Out {
             self.left -= 1;
         }
 
-        progress::advance();
         if self.is_group {
-            let partition = (record.topic().to_owned(), record.partition());
-            self.written.insert(partition, record.offset() + 1);
+            self.written.insert((record.topic.to_owned(), record.partition), record.offset + 1);
         }
         Ok(())
     }

@@ -3,9 +3,9 @@
 use gofka_admin::registry::one_line;
 use gofka_admin::{Result, clock, fail};
 use gofka_filter::{Data, Filter, Reason, Record};
-use rdkafka::message::{BorrowedMessage, Message as _};
 
-use super::parts::{Outcome, Part, Parts, headers, place};
+use super::parts::{Outcome, Part, Parts};
+use crate::consumed::Consumed;
 use crate::say;
 
 pub(super) struct Selection {
@@ -26,11 +26,7 @@ impl Selection {
         Ok(Self { filter, is_endless, is_group })
     }
 
-    pub(super) fn matches(
-        &mut self,
-        parts: &mut Parts,
-        record: &BorrowedMessage<'_>,
-    ) -> Result<bool> {
+    pub(super) fn matches(&mut self, parts: &mut Parts, record: &Consumed<'_>) -> Result<bool> {
         let mut decode = |part: Part| {
             if self.filter.reads(part.name()) {
                 parts.decode(part, record)
@@ -53,18 +49,15 @@ impl Selection {
             }
         }
 
-        let headers =
-            if self.filter.reads("headers") { headers(record).collect() } else { Vec::new() };
-
         let known_reasons = self.filter.skipped().reasons().len();
         let is_match = self.filter.matches(&Record {
-            topic: record.topic(),
-            partition: record.partition(),
-            offset: record.offset(),
-            timestamp: record.timestamp().to_millis().unwrap_or(-1),
-            key: data(&key, record.key()),
-            value: data(&value, record.payload()),
-            headers: &headers,
+            topic: record.topic,
+            partition: record.partition,
+            offset: record.offset,
+            timestamp: record.timestamp.to_millis().unwrap_or(-1),
+            key: data(&key, record.key),
+            value: data(&value, record.value),
+            headers: &record.headers,
         });
 
         if self.is_endless
@@ -72,7 +65,7 @@ impl Selection {
         {
             say(&format!(
                 "gofka: {} does not match, because {} (further such records are only counted)",
-                place(record),
+                record.place(),
                 one_line(reason)
             ));
         }

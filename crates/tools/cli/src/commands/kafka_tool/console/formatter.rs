@@ -3,11 +3,12 @@
 use std::io::{self, Write as _};
 
 use gofka_admin::Result;
-use rdkafka::message::{Headers as _, Message, Timestamp};
+use rdkafka::Timestamp;
 
 use super::Options;
 use crate::commands::kafka_tool::flags::Flags;
 use crate::commands::kafka_tool::java;
+use crate::consumed::Consumed;
 
 /// The names that the default formatter has had.
 const CLASSES: [&str; 2] = [
@@ -79,19 +80,19 @@ impl Formatter {
         Ok(formatter)
     }
 
-    pub(crate) fn write(&self, out: &mut Vec<u8>, record: &impl Message) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut Vec<u8>, record: &Consumed<'_>) -> io::Result<()> {
         for (at, field) in self.fields.iter().enumerate() {
             match *field {
-                Field::Timestamp => match record.timestamp() {
+                Field::Timestamp => match record.timestamp {
                     Timestamp::CreateTime(time) => write!(out, "CreateTime:{time}")?,
                     Timestamp::LogAppendTime(time) => write!(out, "LogAppendTime:{time}")?,
                     Timestamp::NotAvailable => write!(out, "NO_TIMESTAMP")?,
                 },
-                Field::Partition => write!(out, "Partition:{}", record.partition())?,
-                Field::Offset => write!(out, "Offset:{}", record.offset())?,
+                Field::Partition => write!(out, "Partition:{}", record.partition)?,
+                Field::Offset => write!(out, "Offset:{}", record.offset)?,
                 Field::Headers(kind) => self.write_headers(out, kind, record)?,
-                Field::Key(kind) => self.write_data(out, kind, record.key())?,
-                Field::Value(kind) => self.write_data(out, kind, record.payload())?,
+                Field::Key(kind) => self.write_data(out, kind, record.key)?,
+                Field::Value(kind) => self.write_data(out, kind, record.value)?,
             }
             let end = if at + 1 < self.fields.len() { &self.separator } else { &self.line_end };
             out.extend_from_slice(end.as_bytes());
@@ -103,14 +104,15 @@ impl Formatter {
         &self,
         out: &mut Vec<u8>,
         kind: Deserializer,
-        record: &impl Message,
+        record: &Consumed<'_>,
     ) -> io::Result<()> {
-        let Some(headers) = record.headers().filter(|headers| headers.count() > 0) else {
+        if record.headers.is_empty() {
             return write!(out, "NO_HEADERS");
-        };
-        for (at, header) in headers.iter().enumerate() {
-            write!(out, "{}{}:", if at == 0 { "" } else { &self.headers_separator }, header.key)?;
-            self.write_data(out, kind, header.value)?;
+        }
+        for (at, (name, value)) in record.headers.iter().enumerate() {
+            let separator = if at == 0 { "" } else { &self.headers_separator };
+            write!(out, "{separator}{}:", String::from_utf8_lossy(name))?;
+            self.write_data(out, kind, *value)?;
         }
         Ok(())
     }
