@@ -28,13 +28,17 @@ NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
 
 
 def on_config(config: MkDocsConfig) -> None:
-    """Makes the navigation from the headings and rows of the index."""
+    """Makes the navigation from the index: a tab for each `##`, and a section for each `###`."""
     config.nav = [{"Home": "README.md"}]
+    part: list[dict[str, object]] = []
     section: list[dict[str, str | list[str]]] = []
     for line in read("README.md").splitlines():
         if line.startswith("## "):
+            part = []
+            config.nav.append({line.removeprefix("## "): part})
+        elif line.startswith("### "):
             section = []
-            config.nav.append({line.removeprefix("## "): section})
+            part.append({line.removeprefix("### "): section})
         elif row := INDEX_ROW.match(line):
             title, path = row.groups()
             if (DOCS / path).is_dir():
