@@ -36,7 +36,10 @@ fn the_registry_is_found_and_only_it_gets_the_password() {
     assert_eq!(outcome(&format!("schema list {ann}")), LISTED);
     assert!(run(&format!("produce orders --schema orders-value {ann}"), "5\n").status.success());
     assert_eq!(outcome(&format!("consume orders --to end --decode {ann}")), "5\n");
-    let denied = node.shell.complaint("schema mode --set READONLY");
+    // The node's owner may do everything, unless a URL sends the request over HTTP.
+    node.shell.output("schema compatibility --set FULL", "");
+    let plain = format!("--registry http://{}/registry", node.shell.broker.http_address());
+    let denied = node.shell.complaint(&format!("schema mode --set READONLY {plain}"));
     assert!(denied.contains("anonymous") && denied.contains("--command-config"), "{denied}");
     let own = format!("https://{}/registry", node.shell.broker.http_address());
     assert_eq!(outcome(&format!("schema list --registry {own} {ann}")), LISTED);

@@ -12,8 +12,6 @@ mod endpoint;
 mod http;
 mod tls;
 
-use std::net::ToSocketAddrs as _;
-
 pub(crate) use built_in::{BuiltIn, host_of};
 use clap::Args;
 use endpoint::Endpoint;
@@ -110,11 +108,9 @@ fn of_broker(
     let Some(own) = BuiltIn::query(client.any())? else {
         return fail!("the broker at {broker} does not serve a schema registry; {advice}");
     };
-    // Over HTTP, a node takes only a connection to loopback for a local one.
-    let mut addresses = broker.to_socket_addrs().into_iter().flatten();
+    // Over HTTP, the node's owner would be anonymous.
     if access.uses_owner_socket
         && settings.credentials.is_none()
-        && !addresses.any(|address| address.ip().is_loopback())
         && let Some(registry) = owner::connect(access, client.any())?
     {
         return Ok(registry);
