@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use compat_tests::broker::{Broker, Kind, NodeAddress};
+use compat_tests::cluster::outage::Nodes;
 use compat_tests::cluster::{Cluster, Environment, NODES};
 use compat_tests::faults::namespace;
 use compat_tests::process::eventually;
@@ -179,4 +180,35 @@ fn a_dedicated_controller_serves_the_registry() {
     assert!(eventually(HANG, is_ready), "{}", controller.output());
     assert_known_at_once(&controller, &[&controller, &broker], "first");
     assert_known_at_once(&broker, &[&controller], "second");
+}
+
+#[test]
+fn an_id_that_an_unclean_election_has_lost_is_not_assigned_again() {
+    let register = |nodes: &Nodes, node: usize, name: &str| {
+        let mut id = None;
+        nodes.until("a schema is registered", || {
+            let response = Client::of(&nodes.all[node]).try_register(name, &avro(name));
+            id = response.ok().and_then(|it| it.id());
+            id.is_some()
+        });
+        id.expect("it was awaited")
+    };
+    let mut nodes = Nodes::prepare(1, 2, &[("min.insync.replicas", "1")]).form();
+    assert_eq!(register(&nodes, 1, "kept"), 1);
+    nodes.until_in_sync(TOPIC);
+
+    nodes.all[1].stop();
+    assert_eq!(register(&nodes, 2, "lost"), 2);
+    nodes.all[2].kill();
+    nodes.all[1].resume();
+    nodes.until("the stale replica leads", || {
+        nodes.command("partition elect _schemas --unclean --yes");
+        let known = Client::of(&nodes.all[1]).try_send("GET", "/subjects", "");
+        known.is_ok_and(|it| it.body == json!(["kept"]))
+    });
+
+    let id = register(&nodes, 1, "new");
+    assert!(id >= 100_000_000, "{id}");
+    assert_eq!(Client::of(&nodes.all[1]).get("/schemas/ids/2").status, 404);
+    assert_eq!(register(&nodes, 1, "next"), id + 1);
 }

@@ -15,6 +15,7 @@ use gofka_config::ServerConfig;
 use gofka_coordinators::coordinator::{Pending, SchemaCoordinator, SchemaLeader};
 use gofka_core::containment::contain;
 use gofka_core::error::ErrorCode;
+use gofka_core::ids::PartitionIndex;
 use gofka_core::topic_name::SCHEMAS;
 use gofka_node::audit;
 use gofka_node::clock::Clock;
@@ -269,8 +270,13 @@ fn for_new_ids<'a>(
     shard: Option<&SchemaLeader>,
 ) -> Cow<'a, Store> {
     let topic = image.topic(SCHEMAS).map(|topic| topic.id).unwrap_or_default();
-    if let Some(loss) = shard.and_then(SchemaLeader::last_loss) {
-        return Cow::Owned(store.with_own_range(&format!("{} {loss}", image.cluster_id), topic));
+
+    let loss = shard.and_then(SchemaLeader::last_loss).map(|loss| format!(" {loss}"));
+    let election = image.partition(SCHEMAS, PartitionIndex(0)).and_then(|it| it.unclean_epoch);
+    let election = election.map(|epoch| format!(" epoch {}", epoch.0));
+    let losses: String = loss.into_iter().chain(election).collect();
+    if !losses.is_empty() {
+        return Cow::Owned(store.with_own_range(&format!("{}{losses}", image.cluster_id), topic));
     }
 
     // The first mirror sets this feature. It outlasts the mirror, and is part of a backup.
