@@ -8,6 +8,7 @@ use gofka_auth::authorizer::AuthorizerRules;
 use gofka_auth::principal::Principal;
 use gofka_core::config::{SettingError, broker_setting};
 
+use super::ServerConfig;
 use super::problems::Problems;
 use super::resolve::Resolver;
 
@@ -56,10 +57,23 @@ pub(super) fn without_effect(settings: &BTreeMap<String, String>) -> Option<Stri
         .then(|| format!("these settings have no effect because {CLASS} is not set: {names}"))
 }
 
+/// A warning if the default of the authorizer lets users act as other users.
+pub(super) fn open_tokens(config: &ServerConfig) -> Option<String> {
+    let is_open = config.authorizer.as_ref()?.allow_everyone_if_no_acl_found;
+
+    (is_open && config.token_key.is_some()).then(|| {
+        format!(
+            "{ALLOW_EVERYONE}=true also applies to delegation tokens, so every user can get the \
+             token of any other user, even of a super user. Set it to false, or make sure that the \
+             resource types User and DelegationToken each have an ACL for the name *"
+        )
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Inputs, Role, ServerConfig};
+    use crate::{Inputs, Role};
 
     const STANDARD: (&str, &str) =
         (CLASS, "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
@@ -92,6 +106,16 @@ mod tests {
         let expected = "these settings have no effect because authorizer.class.name is not set: \
                         super.users";
         assert_eq!(config.warnings, [expected]);
+    }
+
+    #[test]
+    fn tokens_that_everyone_may_get_cause_a_warning() {
+        let key = (broker_setting::DELEGATION_TOKEN_SECRET_KEY.name(), "0123456789abcdef");
+        for (allows_everyone, is_expected) in [("true", true), ("false", false)] {
+            let config = load(&[STANDARD, key, (ALLOW_EVERYONE, allows_everyone)]).unwrap();
+            let warns = config.warnings.iter().any(|it| it.contains("even of a super user"));
+            assert_eq!(warns, is_expected, "{:?}", config.warnings);
+        }
     }
 
     #[test]

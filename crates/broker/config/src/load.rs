@@ -112,6 +112,7 @@ impl ServerConfig {
                 warnings.extend(Resolver(&config.fixed.0).too_many_replicas(config.role));
                 warnings.extend(security::without_effect(&config.fixed.0, &config.listeners));
                 warnings.extend(authorizer::without_effect(&config.fixed.0));
+                warnings.extend(authorizer::open_tokens(&config));
                 warnings.extend(conflicts::warnings(&config));
                 Ok(Self {
                     warnings,
