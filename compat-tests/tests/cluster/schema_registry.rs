@@ -193,22 +193,22 @@ fn an_id_that_an_unclean_election_has_lost_is_not_assigned_again() {
         });
         id.expect("it was awaited")
     };
-    let mut nodes = Nodes::prepare(1, 2, &[("min.insync.replicas", "1")]).form();
-    assert_eq!(register(&nodes, 1, "kept"), 1);
+    let mut nodes = Nodes::prepare(3, 2, &[("min.insync.replicas", "1")]).form();
+    assert_eq!(register(&nodes, 3, "kept"), 1);
     nodes.until_in_sync(TOPIC);
 
-    nodes.all[1].stop();
-    assert_eq!(register(&nodes, 2, "lost"), 2);
-    nodes.all[2].kill();
-    nodes.all[1].resume();
+    nodes.all[3].stop();
+    assert_eq!(register(&nodes, 4, "lost"), 2);
+    nodes.all[4].kill();
+    nodes.all[3].resume();
     nodes.until("the stale replica leads", || {
         nodes.command("partition elect _schemas --unclean --yes");
-        let known = Client::of(&nodes.all[1]).try_send("GET", "/subjects", "");
+        let known = Client::of(&nodes.all[3]).try_send("GET", "/subjects", "");
         known.is_ok_and(|it| it.body == json!(["kept"]))
     });
 
-    let id = register(&nodes, 1, "new");
+    let id = register(&nodes, 3, "new");
     assert!(id >= 100_000_000, "{id}");
-    assert_eq!(Client::of(&nodes.all[1]).get("/schemas/ids/2").status, 404);
-    assert_eq!(register(&nodes, 1, "next"), id + 1);
+    assert_eq!(Client::of(&nodes.all[3]).get("/schemas/ids/2").status, 404);
+    assert_eq!(register(&nodes, 3, "next"), id + 1);
 }

@@ -305,3 +305,23 @@ fn with_header_name(name: u8) -> Vec<u8> {
     bytes[value_start..].copy_from_slice(&[0, 2, 2, name, 1]);
     bytes
 }
+
+#[test]
+fn a_waiting_command_fetches_a_new_schema_after_a_restart_of_the_node() {
+    let write = |shell: &Shell, subject: &str, schema: &str, value: &str| {
+        let path = file(shell, "value.avsc", schema);
+        shell.output(&format!("schema register {subject} {path}"), "");
+        shell.output(&format!("produce events -p 0 --schema {subject}"), value);
+    };
+    let mut shell = Shell::start(Kind::Gofka);
+    write(&shell, "before", "\"int\"", "5\n");
+
+    let mut consumer = shell.spawn("consume events --decode -n 2");
+    let mut lines = BufReader::new(consumer.child().stdout.take().expect("a pipe")).lines();
+    assert_eq!(lines.next().expect("a line").expect("text"), "5");
+
+    shell.broker.stop();
+    shell.broker.resume();
+    write(&shell, "after", "\"boolean\"", "true\n");
+    assert_eq!(lines.next().expect("a line").expect("text"), "true");
+}

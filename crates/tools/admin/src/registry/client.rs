@@ -35,6 +35,15 @@ pub struct Registry {
     runtime: Handle,
 }
 
+/// Refuses the segments that a URL drops, because the request would apply to something else.
+pub fn check_target(target: &str) -> Result<(), String> {
+    let path = target.split('?').next().unwrap_or_default();
+    if path.split('/').skip(1).any(|segment| matches!(segment, "" | "." | "..")) {
+        return Err("the name of a subject must not be empty, . or ..".to_owned());
+    }
+    Ok(())
+}
+
 impl Registry {
     /// Must be called in the context of a Tokio runtime, which then drives the transport.
     pub fn new(transport: Arc<dyn Transport>) -> Self {

@@ -17,7 +17,7 @@ use gofka_core::containment::{contain, is_contained};
 use gofka_schema::limits::STACK_BYTES;
 
 pub use client::Transport;
-pub use client::{Registry, escape};
+pub use client::{Registry, check_target, escape};
 pub use decoder::{Decoded, Decoder, schema_id};
 pub use line_diff::{LineKind, diff};
 pub use references::{context_of, guid_text};

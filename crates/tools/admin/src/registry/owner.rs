@@ -4,18 +4,18 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::{Buf as _, Bytes};
-use gofka_client::Connection;
 use gofka_client::blocking::wait;
+use gofka_client::{Config, Connection};
 use gofka_core::tagged_fields::REGISTRY_CALL;
 use kafka_protocol::messages::DescribeClusterRequest;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::Mutex;
 
-use super::{Registry, Transport};
+use super::{Registry, Transport, check_target};
 use crate::{ConnectionSettings, Result};
 
 struct OwnerTransport {
-    connection: Mutex<Connection>,
+    config: Config,
+    address: String,
     runtime: Runtime,
 }
 
@@ -32,9 +32,8 @@ pub fn connect(access: &ConnectionSettings, broker: &mut Connection) -> Result<O
     }
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
     let runtime = runtime.map_err(|error| format!("cannot start a thread: {error}"))?;
-    let connection =
-        runtime.block_on(Connection::open(&access.config(), broker.address(), true))?;
-    let transport = Arc::new(OwnerTransport { connection: Mutex::new(connection), runtime });
+    let address = broker.address().to_owned();
+    let transport = Arc::new(OwnerTransport { config: access.config(), address, runtime });
     let _context = transport.runtime.enter();
     Ok(Some(Registry::new(transport.clone())))
 }
@@ -52,8 +51,14 @@ impl Transport for OwnerTransport {
         body: Vec<u8>,
     ) -> Pin<Box<dyn Future<Output = Result<(u16, Bytes), String>> + Send + '_>> {
         Box::pin(async move {
+            check_target(&target)?;
+
+            // A command can run for days, so a kept connection may have been closed.
+            let connection = Connection::open(&self.config, &self.address, true).await;
+            let mut connection = connection.map_err(|error| error.to_string())?;
+
             let field = [format!("{method} {target}\n").into_bytes(), body].concat();
-            let response = call(&mut *self.connection.lock().await, field.into()).await;
+            let response = call(&mut connection, field.into()).await;
             let mut response = response.map_err(|error| error.message)?.unwrap_or_default();
             let status = response.try_get_u16();
             Ok((status.or(Err("the broker did not pass the request to its registry"))?, response))

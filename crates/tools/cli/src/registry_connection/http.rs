@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use gofka_admin::connection::Credentials;
-use gofka_admin::registry::{Registry, Transport};
+use gofka_admin::registry::{Registry, Transport, check_target};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, Url};
@@ -87,11 +87,7 @@ impl Http {
         target: &str,
         body: Bytes,
     ) -> Result<(u16, Bytes), String> {
-        let path = target.split('?').next().unwrap_or_default();
-        // A URL drops these segments, so the request would apply to something else.
-        if path.split('/').skip(1).any(|segment| matches!(segment, "" | "." | "..")) {
-            return Err("the name of a subject must not be empty, . or ..".to_owned());
-        }
+        check_target(target)?;
         let method = Method::from_bytes(method.as_bytes()).map_err(|error| error.to_string())?;
         let (first, mut problems) = (self.current.load(Ordering::Relaxed), Vec::new());
         for index in (first..self.servers.len()).chain(0..first) {
