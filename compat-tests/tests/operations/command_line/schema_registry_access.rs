@@ -7,7 +7,7 @@ use compat_tests::broker::{Broker, Kind, gofka_command};
 use compat_tests::first_user::{Node, PASSWORD};
 use compat_tests::process::passes;
 use compat_tests::shell::{Shell, run};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::relay;
 use super::schemas::file;
@@ -142,4 +142,18 @@ fn a_broker_may_serve_the_registry_elsewhere_or_not_at_all(mut shell: Shell) {
     shell.broker.set("registry.addr", "");
     shell.broker.resume();
     assert!(shell.complaint("schema list").contains("does not serve a schema registry"));
+}
+
+#[test]
+fn the_owner_registers_large_schemas_up_to_the_limit_of_the_registry() {
+    let shell = Shell::start(Kind::Gofka);
+    let register = |bytes| {
+        let schema = json!({"type": "record", "name": "L", "doc": "x".repeat(bytes), "fields": []});
+        format!("schema register large {}", file(&shell, "large.avsc", &schema.to_string()))
+    };
+
+    assert_eq!(shell.output(&register(3_900_000), ""), "large\t1\t1\n");
+
+    let refusal = shell.complaint(&register(5_000_000));
+    assert!(refusal.contains("bytes") && !refusal.contains("DescribeCluster"), "{refusal}");
 }

@@ -94,6 +94,8 @@ pub(crate) struct Frames<'a, T> {
     activity: &'a Activity,
     received: BytesMut,
     proven_bytes: usize,
+    /// Whether the connection came through the socket of the node's owner.
+    is_owner: bool,
 }
 
 impl<'a, T: Transport> Frames<'a, T> {
@@ -101,8 +103,9 @@ impl<'a, T: Transport> Frames<'a, T> {
         stream: &'a T,
         shared: &'a ConnectionContext,
         activity: &'a Activity,
+        is_owner: bool,
     ) -> Self {
-        Self { stream, shared, activity, received: BytesMut::new(), proven_bytes: 0 }
+        Self { stream, shared, activity, received: BytesMut::new(), proven_bytes: 0, is_owner }
     }
 
     /// The next frame; `None` when the client ended the connection between frames.
@@ -162,6 +165,12 @@ impl<'a, T: Transport> Frames<'a, T> {
         if !entry.api.serves(version) && !entry.api.answers_any_version() {
             self.check_old_version(entry.api, version)?;
         }
+
+        // The owner's requests to the schema registry, which has its own limit, use this API.
+        if self.is_owner && entry.api.api_key() == ApiKey::DescribeCluster {
+            return Ok(entry);
+        }
+
         let limit = super::grammar::limits(key).and_then(|limits| limits.frame_bytes_max);
         match limit {
             Some(limit) if size > limit => {

@@ -19,7 +19,9 @@ use gofka_node::metrics::{NOTABLE_DELAY, Resource};
 use gofka_node::security::plain_clients::PlainConnection;
 use gofka_node::trace::{CompletedRequest, Marks};
 use gofka_node::transport::{MemoryPermit, Transport, Usage};
-use gofka_requests::{Api, ConnectionInfo, Cost, Outcome, RequestContext, States, counted};
+use gofka_requests::{
+    Api, ConnectionInfo, Cost, ListenerKind, Outcome, RequestContext, States, counted,
+};
 use gofka_wire::ApiKey;
 use tokio_util::sync::CancellationToken;
 
@@ -96,7 +98,8 @@ impl<'a, 's> Reader<'a, 's> {
         let is_anonymous = self.info.principal.get().is_none();
         self.plain = (is_anonymous && !self.info.is_same_machine())
             .then(|| self.shared.broker.plain_clients.connection(self.info.peer.ip()));
-        let mut frames = Frames::new(stream, self.shared, self.activity);
+        let is_owner = self.info.listener.kind == ListenerKind::Owner;
+        let mut frames = Frames::new(stream, self.shared, self.activity, is_owner);
         loop {
             let changing = poll_fn(|_| self.queue.poll_room()).await;
             if ending.is_cancelled() {
