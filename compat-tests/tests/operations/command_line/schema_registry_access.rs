@@ -155,5 +155,5 @@ fn the_owner_registers_large_schemas_up_to_the_limit_of_the_registry() {
     assert_eq!(shell.output(&register(3_900_000), ""), "large\t1\t1\n");
 
     let refusal = shell.complaint(&register(5_000_000));
-    assert!(refusal.contains("bytes") && !refusal.contains("DescribeCluster"), "{refusal}");
+    assert!(refusal.contains("at most 4 MiB"), "{refusal}");
 }
