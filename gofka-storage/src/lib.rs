@@ -62,7 +62,7 @@ mod verified_ranges;
 pub use compaction::{CompactionOutcome, CompactionRun, IsLogAlive};
 pub use damage::{CommittedEnd, Pace, Recopy, RepairError, RepairRun, SourceRecords};
 pub use dirs::{
-    Claim, DirDescription, DirNumbers, DirOptions, FutureLog, LogDirs, any_log, new_id,
+    Claim, DirDescription, DirNumbers, DirOptions, FutureLog, LogDirs, any_log, encode_id, new_id,
 };
 pub use disk::{IoGuard, PendingIo, PowerLoss, WriteProbe, sync_folder};
 pub use error::{AppendError, OpenError, ReadError, StorageError};

@@ -16,7 +16,7 @@ use compat_tests::faults::namespace;
 use compat_tests::ports;
 use compat_tests::process::kcat_command;
 use compat_tests::program::start;
-use compat_tests::skip;
+use compat_tests::{shell, skip};
 
 /// For a test that runs again in another process.
 const NAMESPACE_LIMIT: Duration = Duration::from_secs(300);
@@ -220,6 +220,45 @@ fn a_disk_that_is_not_mounted_is_missed() {
     fs::create_dir(disk.path()).expect("a folder");
     broker.resume();
     assert!(broker.output().contains("If a disk is not mounted"), "{}", broker.output());
+}
+
+#[test]
+fn a_disk_with_sole_replicas_must_be_mounted_or_given_up() {
+    let mut broker = Broker::prepare(Kind::Gofka, &[]);
+    let disks = tempfile::tempdir().expect("a directory");
+    let (disk, aside) = (disks.path().join("disk"), disks.path().join("aside"));
+    broker.set("log.dirs", &format!("{},{}", broker.data_dir().display(), disk.display()));
+    broker.resume();
+    produce(&broker, "first");
+    produce(&broker, "orders");
+    broker.stop();
+    assert!(disk.join("orders-0").exists());
+
+    let data_dir = broker.data_dir();
+    let refusal = |more: &[&str]| {
+        let mut command = gofka_command();
+        let line = line_of(command.args(flags(&[&data_dir, &disk])).args(more));
+        assert!(line.contains("the only replica of orders-0. If a disk is not mounted"), "{line}");
+        line
+    };
+    fs::rename(&disk, &aside).expect("a directory");
+    refusal(&[]);
+    refusal(&["--log.dirs.lost=AAAAAAAAAAAAAAAAAAAAAQ"]);
+
+    fs::remove_dir_all(&disk).expect("a directory");
+    fs::rename(&aside, &disk).expect("a directory");
+    serves_again(&mut broker);
+    broker.stop();
+
+    fs::remove_dir_all(&disk).expect("a directory");
+    let line = refusal(&[]);
+    let advice = line.split_once("--log.dirs.lost=").expect("the advice").1;
+    broker.set("log.dirs.lost", advice.split(',').next().expect("an ID"));
+    broker.resume();
+    assert_eq!(records(&broker, "orders"), "");
+    assert_eq!(records(&broker, "first").trim(), RECORD);
+    let found = shell::run(&format!("doctor -b {}", broker.bootstrap()), "").out;
+    assert!(found.contains("records were missing"), "{found}");
 }
 
 #[test]

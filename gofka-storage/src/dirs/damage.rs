@@ -104,6 +104,12 @@ impl LogDirs {
         raised.map_err(|error| dir.health.judge_write(error))
     }
 
+    /// Notes that a directory of the previous start is gone. Its replacement need not look new,
+    /// because a start that was refused has already used it.
+    pub fn note_lost_dir(&self) {
+        self.has_lost_dir.store(true, Ordering::Relaxed);
+    }
+
     /// Notes that `log` replaces a sole replica of which the start has found neither a directory
     /// nor a recovery point. A crash has just interrupted its creation, unless a disk is new. If
     /// the entries for new segments are lost too, its first offset counts as damaged.
@@ -118,7 +124,8 @@ impl LogDirs {
         }
 
         let is_new = |dir: &Dir| dir.is_new;
-        let has_new_disk = self.dirs.iter().any(is_new) && !self.dirs.iter().all(is_new);
+        let has_new_disk = self.has_lost_dir.load(Ordering::Relaxed)
+            || (self.dirs.iter().any(is_new) && !self.dirs.iter().all(is_new));
         if has_new_disk || self.dirs.iter().all(|dir| dir.keeps_page_cache) {
             log.change_damage(|damage| damage.replaced_at = Some(now));
         }

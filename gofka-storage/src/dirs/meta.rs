@@ -82,7 +82,7 @@ pub fn new_id() -> Uuid {
 }
 
 /// An id as Kafka prints it.
-pub(super) fn encode_id(id: Uuid) -> String {
+pub fn encode_id(id: Uuid) -> String {
     // 128 bits are 21 groups of six and one of two, filled up with zeros.
     let bits = id.as_u128();
     let group = |at: usize| match 122usize.checked_sub(6 * at) {

@@ -43,7 +43,7 @@ use gofka_core::config::CordonedDirs;
 use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
 pub use load::Claim;
 pub(crate) use lock::DirLock;
-pub use meta::new_id;
+pub use meta::{encode_id, new_id};
 pub use moves::FutureLog;
 use moves::Moves;
 pub use numbers::DirNumbers;
@@ -101,6 +101,8 @@ pub struct LogDirs {
     epoch: AtomicI64,
     /// `load` has found a log that ends before its recovery point.
     has_lost_synced_records: AtomicBool,
+    /// See [`LogDirs::note_lost_dir`].
+    has_lost_dir: AtomicBool,
     /// The ends of the logs that `load` has found in a journal or as new segments, but in no
     /// directory.
     ends_of_missing: Mutex<HashMap<(TopicId, PartitionIndex), Offset>>,

@@ -109,6 +109,7 @@ impl LogDirs {
             cluster_id,
             epoch: AtomicI64::new(UNREGISTERED),
             has_lost_synced_records: false.into(),
+            has_lost_dir: false.into(),
             ends_of_missing: Mutex::default(),
             is_loaded: false.into(),
             threads: options.recovery_threads.max(1),

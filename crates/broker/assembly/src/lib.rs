@@ -12,6 +12,7 @@ mod internal_port;
 mod join;
 pub mod limits;
 mod metadata;
+mod missing_dirs;
 mod open;
 mod options;
 pub mod other_cluster;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::error::ErrorCode;
-use gofka_core::ids::{NodeId, Offset, PartitionIndex, TopicId, TopicPartition, Uuid};
+use gofka_core::ids::{Offset, PartitionIndex, TopicId, Uuid};
 use gofka_core::security::PlainAccess;
 use gofka_node::log;
 use gofka_node::security::policy::{of_cluster, of_node};
@@ -18,7 +18,7 @@ use gofka_raft::{
 };
 use gofka_storage::LogDirs;
 
-use super::RunError;
+use super::{RunError, missing_dirs};
 use crate::endpoint_names::is_of_tls_listener;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
@@ -49,7 +49,8 @@ pub(super) async fn register(
     let before = controller.image().brokers.get(&controller.node()).cloned();
     let before = before.iter().flat_map(|before| &before.endpoints);
     endpoints.extend(before.filter(|endpoint| is_of_tls_listener(endpoint)).cloned());
-    let registration = of(config, controller, dirs, endpoints);
+    let missing = missing_dirs::check(config, controller, dirs)?;
+    let registration = of(config, controller, dirs, endpoints, missing);
     let epoch = loop {
         // The controller recognizes a repeated registration by its incarnation.
         match controller.register_broker(registration.clone()).await {
@@ -72,6 +73,7 @@ fn of(
     controller: &Controller,
     dirs: &LogDirs,
     endpoints: Vec<Endpoint>,
+    missing: Vec<(TopicId, PartitionIndex)>,
 ) -> BrokerRegistration {
     let (image, previous_epoch) = (controller.image(), dirs.previous_epoch());
     let is_synced =
@@ -104,45 +106,11 @@ fn of(
         log_dirs: dirs.describe().iter().map(|dir| dir.id).collect(),
         previous_epoch: previous_epoch.map(BrokerEpoch),
         synced_at: previous_epoch.filter(is_synced).map(|_| image.offset),
-        missing: missing_logs(&image, controller.node(), dirs),
+        missing,
         settings: settings.collect(),
         unfenced: controller.is_alone(),
         clean_shutdown_epoch: dirs.clean_shutdown_epoch().map(BrokerEpoch),
     }
-}
-
-/// The partitions here whose logs are gone with a log directory. A disk that is not mounted looks
-/// like a new one: what had its only copy there begins anew.
-fn missing_logs(
-    image: &MetadataImage,
-    node: NodeId,
-    dirs: &LogDirs,
-) -> Vec<(TopicId, PartitionIndex)> {
-    let known: Vec<Uuid> = dirs.describe().iter().map(|dir| dir.id).collect();
-    let earlier = image.brokers.get(&node).map(|broker| broker.log_dirs.as_slice());
-    let earlier = earlier.unwrap_or_default();
-    let gone = earlier.iter().filter(|dir| !known.contains(dir)).count();
-    if gone == 0 {
-        return Vec::new();
-    }
-    if !dirs.is_any_offline() {
-        log::error!(
-            "{gone} of the log directories from the previous start are missing, so partitions \
-             that were stored only there are recreated empty. If a disk is not mounted, stop the \
-             node, mount the disk, and start the node again"
-        );
-    }
-    let mut missing = Vec::new();
-    for topic in image.topics.values() {
-        for (index, partition) in (0..).map(PartitionIndex).zip(&topic.partitions) {
-            let name = TopicPartition { topic: topic.name.clone(), partition: index };
-            // A disk that comes back after others have gone on has an older copy.
-            if partition.replicas.contains(&node) && !dirs.has_folder(&name, earlier) {
-                missing.push((topic.id, index));
-            }
-        }
-    }
-    missing
 }
 
 /// A broker without an authorizer asks for no rights, unless `gofka user add` has opened its port.

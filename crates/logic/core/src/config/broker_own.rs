@@ -129,6 +129,13 @@ pub(super) const OWN: &[ConfigKey] = &[
          the default port is in use, Gofka uses the next free port.",
     ),
     ConfigKey::new(
+        "log.dirs.lost",
+        Kind::List,
+        None,
+        "The IDs of log directories whose records you give up. A node does not start if it misses \
+         another directory that had a partition's only replica, and its error names the ID.",
+    ),
+    ConfigKey::new(
         "log.encoding",
         Kind::OneOf(&["text", "json"]),
         Some("text"),

@@ -265,6 +265,7 @@ settings! {
         LISTENERS,
         LOG_DIR,
         LOG_DIRS,
+        LOG_DIRS_LOST,
         PEERS,
         PROCESS_ROLES,
         REST_CORS_ORIGINS,
