@@ -58,6 +58,12 @@ fn a_lost_log_serves_no_client_until_its_tail_can_be_read() {
     let mut client = Client::connect(node.address());
     assert_eq!(client.send("orders", 0, &[b"early"]).0, NOT_LEADER_OR_FOLLOWER);
 
+    // The log is still empty, like that of a partition that has never had a record.
+    node.kill();
+    node.resume();
+    doctor_says(&node, "until it has the records of the latest backup");
+    wait_until(&node, || node.output().matches("its log was lost, so it serves no").count() > 1);
+
     proxy.heal();
     run(&node, "produce orders", "100\n");
     assert_eq!(run(&node, "consume orders --to end", ""), lines(0..101));

@@ -12,7 +12,7 @@ use gofka_core::replica::LeaderAndIsr;
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_raft::PartitionImage;
-use gofka_storage::{AppendError, LogDirs};
+use gofka_storage::{AppendError, LogDirs, StorageError};
 
 use super::leadership::{Brokers, Owner};
 use super::replica::Partition;
@@ -46,11 +46,10 @@ impl Partition {
         let is_elected_alone = image.leader == Some(node) && image.isr == [node];
         let is_empty = self.log.log_end_offset() == Offset::ZERO;
         let is_new = !self.leads() || self.leader_epoch() != image.leader_epoch;
-        let begins = is_elected_alone
-            && is_new
-            && !state.is_checked
-            && (is_empty || self.log.is_incomplete());
-        state.was_missing |= begins && !is_empty;
+        let is_unchecked = is_elected_alone && is_new && !state.is_checked;
+        let is_incomplete = is_unchecked && self.log.is_incomplete();
+        let begins = is_incomplete || (is_unchecked && is_empty);
+        state.was_missing |= is_incomplete;
         if !begins && state.waiting.is_none() {
             return false;
         }
@@ -76,6 +75,17 @@ impl Partition {
     /// Notes that the partition is older than this replica's log.
     pub fn note_lost_log(&self) {
         self.tier.lost_log.lock().was_missing = true;
+    }
+
+    /// Stores that this replica waits for a lost log, so that a restart does not take the log for
+    /// that of a new partition. Waits for the disk.
+    pub fn remember_lost_log(&self) -> Result<(), StorageError> {
+        match self.tail_wait() {
+            Some(wait) if wait.is_lost && !self.log.is_incomplete() => {
+                self.log.mark_incomplete(wait.epoch)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Appends and syncs `batches` of a tail that begins at `start`, with their offsets and epochs.

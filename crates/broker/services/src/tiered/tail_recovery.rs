@@ -64,6 +64,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
             }
             continue;
         }
+        remember_losses(&shared, &waiting).await;
         recover_all(&shared, &waiting).await;
         partitions.apply(shared.options.controller.image()).await;
         if waiting.iter().any(|partition| partition.tail_wait().is_some()) {
@@ -75,6 +76,15 @@ pub(super) async fn run(shared: Arc<Shared>) {
 fn waiting_replicas(shared: &Shared) -> Vec<Arc<Partition>> {
     let map = shared.options.partitions.snapshot();
     map.here().filter(|partition| partition.tail_wait().is_some()).cloned().collect()
+}
+
+async fn remember_losses(shared: &Shared, waiting: &[Arc<Partition>]) {
+    for partition in waiting {
+        let local = partition.clone();
+        if let Err(error) = blocking(move || local.remember_lost_log()).await {
+            report(shared, partition, &AppendError::from(error).into());
+        }
+    }
 }
 
 async fn recover_all(shared: &Shared, waiting: &[Arc<Partition>]) {
