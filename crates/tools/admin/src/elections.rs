@@ -14,6 +14,12 @@ use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use crate::log_dirs::by_topic;
 use crate::{Error, Result, check, check_operation, first_errors};
 
+/// What to tell the user before an unclean election.
+pub const REUSED_OFFSETS: &str = "new records may get the offsets of lost ones, so check with \
+    `gofka group lag` that no group or queue is past a partition's end before producers write \
+    again. A damaged replica instead skips the offsets that it has lost, and `gofka doctor` then \
+    names them";
+
 /// Kafka's `ElectionType`.
 #[derive(Clone, Copy, Debug)]
 pub enum Election {

@@ -73,11 +73,7 @@ impl Recover {
             return Err(Stop::from(why));
         }
 
-        user_messages::say(
-            "new records may get the offsets of lost ones, so check with `gofka group lag` that no \
-             group is past a partition's end before producers write again. A damaged replica \
-             instead skips the offsets that it has lost, and `gofka doctor` then names them",
-        );
+        user_messages::say(elections::REUSED_OFFSETS);
         confirm::data_loss(self.yes, &format!("Elect leaders for {}?", partitions(waiting.len())))?;
         let names: Vec<_> = waiting.iter().map(|one| (one.topic.clone(), one.partition)).collect();
         elections::elect(&mut client, Election::Unclean, &names)?;

@@ -8,7 +8,7 @@ use gofka_client::PartitionName;
 use gofka_client::blocking::Client;
 
 use super::selection::{Partition, Selection};
-use crate::{Output, Stop, confirm};
+use crate::{Output, Stop, confirm, say};
 
 #[derive(Args, Debug)]
 pub(crate) struct Elect {
@@ -109,6 +109,7 @@ impl Elect {
         if !self.dry_run && !possible.is_empty() {
             let question = "Elect leaders for these partitions, and lose the records that their \
                             available replicas lack?";
+            say(elections::REUSED_OFFSETS);
             confirm::data_loss(self.yes, question)?;
             elections::elect(client, Election::Unclean, &possible)?;
         }
