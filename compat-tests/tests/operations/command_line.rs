@@ -19,6 +19,7 @@ mod profiles;
 mod queue_safety;
 mod queues;
 mod relay;
+mod retention;
 mod schema_import;
 mod schema_registry_access;
 mod schemas;

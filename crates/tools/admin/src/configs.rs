@@ -57,6 +57,19 @@ impl Resource {
         Self { kind: GROUP, name: name.to_owned() }
     }
 
+    pub(crate) fn topic_name(&self) -> Option<&str> {
+        (self.kind == 2).then_some(&self.name)
+    }
+
+    pub(crate) fn is_all_brokers(&self) -> bool {
+        self.kind == BROKER && self.name.is_empty()
+    }
+
+    /// Whether a value from this source was set for exactly this resource.
+    pub(crate) fn is_source(&self, source: i8) -> bool {
+        source_name(source) == resource_source(self)
+    }
+
     /// What to do, if a running broker does not accept a change of the setting `name` here.
     fn instead_of_changing(&self, name: &str) -> Option<String> {
         match any_broker_key(name).filter(|_| self.kind == BROKER)?.dynamic {
@@ -82,12 +95,20 @@ impl Resource {
     /// The flag with which `gofka config list --all` shows the settings that this resource can
     /// have.
     fn flag(&self, client: &mut Client) -> Result<String> {
-        Ok(match (self.kind, self.name.as_str()) {
+        if self.is_all_brokers() {
+            return Ok(format!("--broker {}", client.ids()?.first().unwrap_or(&0)));
+        }
+        Ok(self.config_flag())
+    }
+
+    /// The flag that selects this resource in `gofka config`.
+    pub(crate) fn config_flag(&self) -> String {
+        match (self.kind, self.name.as_str()) {
             (2, name) => format!("--topic {name}"),
             (GROUP, name) => format!("--group {}", shlex::try_quote(name).unwrap_or("NAME".into())),
-            (_, "") => format!("--broker {}", client.ids()?.first().unwrap_or(&0)),
+            (_, "") => "--brokers".to_owned(),
             (_, id) => format!("--broker {id}"),
-        })
+        }
     }
 
     pub fn shown(&self) -> String {
@@ -139,7 +160,7 @@ pub fn list(client: &mut Client, resource: &Resource, which: Scope) -> Result<Li
 pub fn of_topic(client: &mut Client, name: &str) -> Result<Vec<String>> {
     let resource = Resource::topic(name);
     let all = settings(client, &resource)?.into_iter();
-    let own = all.filter(|(.., source)| source_name(*source) == resource_source(&resource));
+    let own = all.filter(|(.., source)| resource.is_source(*source));
     Ok(own.map(|(name, value, _)| format!("{name}={}", value.unwrap_or_default())).collect())
 }
 

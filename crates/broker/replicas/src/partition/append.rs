@@ -186,6 +186,7 @@ impl Partition {
             room.map_err(|error| self.refusal(&error.into()))?;
             for batch in &batches {
                 self.check_producer_memory(&batch.header, options.is_established, options.now)?;
+                self.check_age(&batch.header, &config, options.now);
             }
         }
         let appended = match options.condition {

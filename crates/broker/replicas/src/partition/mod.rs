@@ -14,6 +14,7 @@ mod clean_now;
 mod damage;
 mod drain;
 mod draining;
+mod expired_batches;
 mod fetch_sessions;
 mod flusher;
 mod follower;

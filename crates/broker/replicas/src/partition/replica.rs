@@ -77,6 +77,8 @@ pub struct Partition {
     pub(super) awaits_check: AtomicBool,
     /// This follower is catching up, and its records fit the leader's compaction.
     pub(super) expects_gaps: AtomicBool,
+    /// The log has a warning about records that were expired when they arrived.
+    pub(super) has_warned_of_age: AtomicBool,
     pub(super) drain: Drain,
     pub(super) backlog: ArcSwapOption<Membership>,
     pub(super) producer_share: StateShare,
@@ -116,6 +118,7 @@ impl Partition {
             awaits_repair: AtomicBool::new(false),
             awaits_check: AtomicBool::new(false),
             expects_gaps: AtomicBool::new(false),
+            has_warned_of_age: AtomicBool::new(false),
             drain: Drain::default(),
             backlog: ArcSwapOption::empty(),
             flush_state: FlushState::default(),

@@ -1,7 +1,6 @@
 //! Plans and makes the changes to the table `cluster`. Settings that it does not name stay.
 
 use gofka_client::blocking::Client;
-use gofka_core::config::{ConfigSource, TOPIC_CONFIGS};
 use gofka_core::security::{PlainAccess, SecurityRequest};
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 
@@ -156,21 +155,8 @@ pub(super) fn settings_of_one_broker(client: &mut Client) -> Result<Vec<Current>
 
 /// Whether the topics that inherit the broker setting `name` may lose records with the value `new`.
 fn loses_records(name: &str, new: &str, effective: &[Current]) -> bool {
-    let inherits = |synonyms: &[(&str, i64)]| synonyms.iter().any(|(known, _)| *known == name);
-    let Some(key) = TOPIC_CONFIGS.iter().find(|key| inherits(key.synonyms)) else { return false };
-    let in_topic_unit = |synonym: &str, value: &str| {
-        let scale = key.synonyms.iter().find(|(known, _)| *known == synonym).map_or(1, |it| it.1);
-        value.parse::<i64>().map_or(value.to_owned(), |it| it.saturating_mul(scale).to_string())
-    };
+    let Some(key) = record_loss::inheriting_key(name) else { return false };
 
-    // A value that somebody has set comes before the default of a stronger synonym.
-    let mut known: Vec<_> =
-        key.synonyms.iter().filter_map(|(synonym, _)| settings::find(effective, synonym)).collect();
-    known.retain(|setting| setting.value.is_some());
-    known.sort_by_key(|setting| setting.config_source == ConfigSource::Default as i8);
-    let old = known.first().map_or(String::new(), |setting| {
-        in_topic_unit(&setting.name, &settings::value_of(effective, &setting.name))
-    });
-
-    record_loss::is_possible(key.name, &old, Some(&in_topic_unit(name, new)))
+    let old = record_loss::inherited_value(key, effective);
+    record_loss::is_possible(key.name, &old, Some(&record_loss::in_topic_unit(key, name, new)))
 }

@@ -18,6 +18,7 @@ mod plan;
 mod prune;
 mod quotas;
 mod record_loss;
+pub mod retention_change;
 mod schemas;
 mod settings;
 mod topics;

@@ -1,5 +1,9 @@
 //! Decides which changes of settings may delete records that would otherwise be kept.
 
+use gofka_core::config::{ConfigKey, ConfigSource, TOPIC_CONFIGS};
+use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
+
+use super::settings::{find, value_of};
 use crate::queue::settings::{COPY, DEAD_LETTERS, TAKES_DEAD_LETTERS, WAITS_FOR, split_queues};
 
 /// `old` is the value in effect, whether it is set or inherited. `new` is `None` for a return to
@@ -28,6 +32,32 @@ pub(super) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
         }
         _ => false,
     }
+}
+
+/// The topic setting whose default is the broker setting `name`.
+pub(super) fn inheriting_key(name: &str) -> Option<&'static ConfigKey> {
+    TOPIC_CONFIGS.iter().find(|key| key.synonyms.iter().any(|(synonym, _)| *synonym == name))
+}
+
+/// The value of `key` that topics inherit from a broker with the `effective` settings.
+pub(super) fn inherited_value(key: &ConfigKey, effective: &[Current]) -> String {
+    let mut known: Vec<_> =
+        key.synonyms.iter().filter_map(|(synonym, _)| find(effective, synonym)).collect();
+    known.retain(|setting| setting.value.is_some());
+
+    // A value that somebody has set comes before the default of a stronger synonym.
+    known.sort_by_key(|setting| setting.config_source == ConfigSource::Default as i8);
+    known.first().map_or(String::new(), |setting| {
+        in_topic_unit(key, &setting.name, &value_of(effective, &setting.name))
+    })
+}
+
+/// Converts the `value` of a broker's `synonym` to the unit of the topic setting `key`.
+pub(super) fn in_topic_unit(key: &ConfigKey, synonym: &str, value: &str) -> String {
+    let found = key.synonyms.iter().find(|(known, _)| *known == synonym);
+    let scale = found.map_or(1, |(_, scale)| *scale);
+
+    value.parse::<i64>().map_or(value.to_owned(), |number| number.saturating_mul(scale).to_string())
 }
 
 /// A negative number means no limit.

@@ -2,7 +2,9 @@
 
 use clap::{Args, Subcommand};
 use gofka_admin::Result;
-use gofka_admin::configs::{Resource, Scope, change, list};
+use gofka_admin::apply::retention_change;
+use gofka_admin::configs::{Resource, Scope, list};
+use gofka_client::blocking::Client;
 
 use crate::{Stop, Subcommands, say};
 
@@ -104,6 +106,18 @@ impl Subcommands<Action> {
             }
         }
     }
+}
+
+/// Sets the settings that have a value, and deletes the others. Warns if that can delete records.
+pub(super) fn change(
+    client: &mut Client,
+    resource: &Resource,
+    settings: Vec<(String, Option<String>)>,
+) -> Result<()> {
+    for warning in retention_change::change(client, resource, settings)? {
+        say(&format!("gofka: warning: {warning}"));
+    }
+    Ok(())
 }
 
 /// Parses `KEY=VALUE`.

@@ -20,6 +20,7 @@ use gofka_client::blocking::Client;
 use gofka_client::name_of;
 use gofka_filter::Decoder;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use rdkafka::config::RDKafkaLogLevel;
 
 use super::config;
 use crate::librdkafka::{self, plain};
@@ -238,6 +239,7 @@ impl ConsumeArgs {
         config.set("enable.partition.eof", "true");
         let reset = if self.from == OffsetSpec::End { "latest" } else { "earliest" };
         config.set("auto.offset.reset", reset);
+        config.set_log_level(RDKafkaLogLevel::Warning);
         for (key, value) in &self.settings {
             config.set(key, value);
         }

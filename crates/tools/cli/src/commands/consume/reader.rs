@@ -416,12 +416,21 @@ fn store(consumer: &BaseConsumer<ErrorReporter>, offsets: &Offsets) {
     }
 }
 
-/// Tells the user, once, that no broker responds.
+/// Tells the user that records are skipped, and once that no broker responds.
 #[derive(Default)]
 struct ErrorReporter(AtomicBool);
 
 impl ClientContext for ErrorReporter {
-    fn log(&self, _: RDKafkaLogLevel, _: &str, _: &str) {}
+    /// librdkafka reports only in its log that it has applied `auto.offset.reset` after an error.
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
+        if matches!(level, RDKafkaLogLevel::Warning) && facility == "OFFSET" {
+            let detail = message.split_once("]: ").map_or(message, |(_, detail)| detail);
+            say(&format!(
+                "gofka: warning: the next offset does not exist any more, for example because of \
+                 retention, so records may be skipped: {detail}"
+            ));
+        }
+    }
 
     /// Called for every error that a poll then returns.
     fn error(&self, error: KafkaError, reason: &str) {

@@ -173,7 +173,7 @@ impl Alter {
         }
 
         if !config.is_empty() {
-            configs::change(client, &configs::Resource::topic(&name), config)?;
+            config::change(client, &configs::Resource::topic(&name), config)?;
         }
         // Add partitions last, because that cannot be undone.
         if let Some(count) = partitions {

@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal as _};
 use gofka_admin::configs;
 use gofka_client::blocking::Client;
 
+use crate::commands::config;
 use crate::commands::partition::reassign::{Plan, min_in_sync};
 use crate::commands::partition::selection::Selection;
 use crate::commands::partition::waiting::MoveOptions;
@@ -67,7 +68,7 @@ pub(crate) fn change(
     }
     let resource = configs::Resource::topic(topic);
     if !settings.is_empty() {
-        configs::change(client, &resource, settings)?;
+        config::change(client, &resource, settings)?;
     }
     let outcome = plan.run(client, options, output);
     // A closed pipe is reported only after the moves have finished.
