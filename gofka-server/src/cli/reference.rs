@@ -32,8 +32,11 @@ gofka [OPTIONS] [CONFIG_FILE]
 const COMMON: &str = "\
 ## Common options
 
-Many commands accept these options. The section of each command says which of them it accepts.
+Many commands accept these options. A command has those that its own section names, and those that
+the section of its parent names.
 ";
+
+const EXAMPLE: &str = "Example:";
 
 fn document() -> String {
     let mut broker = CombinedCommand::command();
@@ -57,37 +60,44 @@ fn document() -> String {
         }
     }
     for command in subcommands(&program) {
-        add_section(&mut blocks, "##", "gofka", command);
+        add_section(&mut blocks, "##", &program, command);
     }
     page(&blocks)
 }
 
 /// Adds the section of `command`, and those of its subcommands.
-fn add_section(blocks: &mut Vec<String>, level: &str, parent: &str, command: &Command) {
-    let path = format!("{parent} {}", command.get_name());
+fn add_section(blocks: &mut Vec<String>, level: &str, parent: &Command, command: &Command) {
+    let path = command.get_bin_name().expect("the program is built");
     blocks.push(format!("{level} {path}"));
+    if !command.has_subcommands() {
+        let usage = command.clone().render_usage().to_string();
+        blocks.push(fenced(usage.trim_start_matches("Usage: ")));
+    }
+
     let about = command.get_long_about().or(command.get_about());
     let after = command.get_after_long_help().or(command.get_after_help());
     for text in about.into_iter().chain(after) {
-        blocks.extend(paragraphs(&text.to_string()));
+        let mut paragraphs = paragraphs(&text.to_string());
+        // Each subcommand has its own example.
+        paragraphs.retain(|text| !(command.has_subcommands() && text.starts_with(EXAMPLE)));
+        blocks.extend(paragraphs);
     }
-    if command.has_subcommands() {
-        for inner in subcommands(command) {
-            add_section(blocks, &format!("{level}#"), &path, inner);
-        }
-        return;
-    }
-    let usage = command.clone().render_usage().to_string();
-    blocks.push(format!("Usage:\n\n{}", fenced(usage.trim_start_matches("Usage: "))));
-    let (common, own): (Vec<&Arg>, Vec<&Arg>) =
+
+    let (mut common, own): (Vec<&Arg>, Vec<&Arg>) =
         arguments(command).partition(|argument| argument.is_global_set());
-    if !own.is_empty() {
-        blocks.push(table(["Argument or option", "Description"], own.into_iter().map(row)));
+    if !own.is_empty() && !command.has_subcommands() {
+        blocks.push(table(["Argument", "Description"], own.into_iter().map(row)));
     }
+
+    common.retain(|option| arguments(parent).all(|known| known.get_id() != option.get_id()));
     if !common.is_empty() {
         let names = common.into_iter().filter_map(Arg::get_long);
         let names: Vec<String> = names.map(|long| format!("`--{long}`")).collect();
         blocks.push(format!("[Common options](#common-options): {}.", names.join(", ")));
+    }
+
+    for inner in subcommands(command) {
+        add_section(blocks, &format!("{level}#"), command, inner);
     }
 }
 
@@ -145,7 +155,8 @@ fn help(argument: &Arg) -> String {
 /// The paragraphs of a help text as Markdown. Examples and indented lines become blocks of text.
 fn paragraphs(text: &str) -> Vec<String> {
     let convert = |paragraph: &str| match paragraph.strip_prefix("Example: ") {
-        Some(example) => format!("Example:\n\n{}", fenced(example)),
+        Some(example) if example.contains('\n') => format!("{EXAMPLE}\n\n{}", fenced(example)),
+        Some(example) => format!("{EXAMPLE} `{example}`"),
         None if paragraph.lines().any(|line| line.starts_with(' ')) => fenced(paragraph),
         None => prose(paragraph),
     };

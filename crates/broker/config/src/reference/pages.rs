@@ -65,8 +65,7 @@ const IGNORED: &str = "\
 ## Ignored settings
 
 Gofka accepts these settings so that it can start with a `server.properties` that was written for
-Apache Kafka. It checks their values, and names them in a warning at startup. The descriptions say
-what the settings do in Kafka.
+Apache Kafka. It checks their values, and names them in a warning at startup.
 
 There are two exceptions. Gofka reads `controller.quorum.voters` and
 `controller.quorum.bootstrap.servers` to find the other nodes. And if the settings ask for TLS or
@@ -121,11 +120,13 @@ fn broker_page() -> String {
     let (unsupported, ignored): (Vec<&ConfigKey>, Vec<&ConfigKey>) = ignored_broker_names()
         .filter_map(any_broker_key)
         .partition(|key| refusal(key.name, "true").is_some());
-    for (introduction, keys) in [(UNSUPPORTED, unsupported), (IGNORED, ignored)] {
-        let rows = keys.into_iter().map(|key| [name(key), prose(key.doc), default_value(key)]);
-        blocks.push(introduction.to_owned());
-        blocks.push(table(["Setting", "Meaning in Kafka", "Default"], rows));
-    }
+
+    let rows = unsupported.into_iter().map(|key| [name(key), prose(key.doc), default_value(key)]);
+    blocks
+        .extend([UNSUPPORTED.to_owned(), table(["Setting", "Meaning in Kafka", "Default"], rows)]);
+
+    let names: Vec<String> = ignored.into_iter().map(name).collect();
+    blocks.extend([IGNORED.to_owned(), names.join(",\n")]);
     page(&blocks)
 }
 
