@@ -41,7 +41,7 @@ from .topic_reader import AsyncTopicReader, TopicReader
 from .topics import AvroTopic, JsonSchemaTopic, JsonTopic, Topic
 from .worker import AsyncWorker, Worker
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "AdminClient",
