@@ -113,7 +113,7 @@ fn a_user_beyond_its_quota_is_slowed_and_loses_nothing() {
 fn loopback_is_no_identity() {
     skip::unless_root();
     let node = Node::start(&[]);
-    let setting = "config set --brokers log.retention.ms=1000000";
+    let setting = "config set --brokers log.retention.ms=-1";
     for stranger in STRANGERS {
         assert_eq!(as_stranger(&node, stranger, setting), "");
         for first in ["user add mallory", "cluster invite", "cert renew"] {

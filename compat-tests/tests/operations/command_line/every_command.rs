@@ -56,7 +56,7 @@ const COMMANDS: &[Row] = &[
     ("cluster status", "", Output, ""),
     ("cluster wait", "--timeout 0s", Nothing, "--timeout 0s --nodes 9"),
     ("completions", "bash", Output, ""),
-    ("config delete", "--topic orders retention.ms", Nothing, "--topic nothing retention.ms"),
+    ("config delete", "--topic orders segment.ms", Nothing, "--topic nothing retention.ms"),
     ("config list", "--topic orders --all", Output, "--topic nothing"),
     ("config set", "--topic orders retention.ms=-1", Nothing, "--topic nothing retention.ms=-1"),
     ("consume", "orders -n 1", Output, "nothing"),

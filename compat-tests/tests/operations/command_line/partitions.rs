@@ -202,7 +202,8 @@ fn a_node_is_lost(nodes: &mut Nodes) {
     let unconfirmed = nodes.run(elect);
     assert!(unconfirmed.complaint.contains("pass --yes"), "{unconfirmed:?}");
     assert_eq!(nodes.columns("partition list fragile", &[2]), "-1");
-    nodes.output(&format!("{elect} --yes"));
+    let done = nodes.run(&format!("{elect} --yes"));
+    assert!(done.status.success() && done.complaint.contains("offsets of lost ones"), "{done:?}");
     nodes.until("partition list fragile", &[2], "1");
     let said = nodes.error("partition elect fragile");
     assert!(said.contains("the preferred leader of fragile-0 is not in sync"), "{said}");

@@ -53,19 +53,19 @@ fn a_change_that_deletes_nothing_causes_no_warning() {
 }
 
 #[test]
-fn timestamps_in_seconds_are_logged_once() {
+fn records_that_arrive_expired_are_logged_once() {
     let shell = with_a_record();
-    let in_seconds = "{\"value\":\"v\",\"timestamp\":1800000000}\n";
+    let of_2004 = "{\"value\":\"v\",\"timestamp\":1100000000000}\n";
 
     shell.output("topic create kept -c retention.ms=-1", "");
     shell.output("topic create stamped -c message.timestamp.type=LogAppendTime", "");
-    shell.output("produce kept --input json", in_seconds);
-    shell.output("produce stamped --input json", in_seconds);
+    shell.output("produce kept --input json", of_2004);
+    shell.output("produce stamped --input json", of_2004);
     shell.write_old_and_new("orders");
     assert!(!shell.broker.output().contains(EXPIRED), "{}", shell.broker.output());
 
-    shell.output("produce orders --input json", in_seconds);
-    shell.output("produce orders --input json", in_seconds);
+    shell.output("produce orders --input json", of_2004);
+    shell.output("produce orders --input json", of_2004);
     let mut broker = shell.broker;
     broker.stop();
     assert_eq!(broker.output().matches(EXPIRED).count(), 1, "{}", broker.output());
