@@ -56,7 +56,8 @@ impl Terminal {
         let script = format!("cd {folder} && set -e\n{REMEMBER}\n{commands}");
         let mut words = self.entry.iter().map(String::as_str).chain(["env"]);
         let mut command = Command::new(words.next().expect("it ends with `env`"));
-        command.args(words).args(["--ignore-environment", "SHELL=/bin/sh"]);
+        // The commands end by the SIGHUP of their terminal, which `nohup` would make them ignore.
+        command.args(words).args(["--default-signal=HUP", "--ignore-environment", "SHELL=/bin/sh"]);
         command.arg(format!("HOME={folder}"));
         command.args(&self.environment);
         command.args(["script", "--quiet", "--return", "--command", &script, "/dev/null"]);
