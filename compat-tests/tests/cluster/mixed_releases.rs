@@ -381,8 +381,13 @@ fn a_queue_keeps_its_state_within_one_record_until_the_last_node_is_upgraded() {
     queues::fill(&cluster);
     queues::output(&cluster, "produce jobs", "due\n");
     let worker = QueueWorker::start(&cluster.bootstrap(), "jobs jobs", HOLDING);
+    queues::wait_for_counts(&cluster, queues::WAITING + 1, 20_000);
+
+    // An upgraded leader also counts the waiting jobs that the worker cannot reach yet.
+    let counts =
+        [20_000, queues::WAITING].map(|waiting| format!("{} {waiting}", queues::WAITING + 1));
     for node in 0..NODES {
-        queues::wait_for_counts(&cluster, queues::WAITING + 1, 20_000);
+        queues::wait_for_any_counts(&cluster, &counts);
         assert!(cluster.is_in_sync("jobs") && cluster.is_in_sync("__share_group_state"));
         assert_eq!(worker.files.lines("started"), [""; 0]);
         cluster.nodes[node].stop();

@@ -41,9 +41,13 @@ pub(super) fn fill(cluster: &Cluster) {
 
 /// Waits until the group has these values in the columns `lag` and `waiting`.
 pub(super) fn wait_for_counts(cluster: &Cluster, lag: usize, waiting: usize) {
+    wait_for_any_counts(cluster, &[format!("{lag} {waiting}")]);
+}
+
+pub(super) fn wait_for_any_counts(cluster: &Cluster, accepted: &[String]) {
     let line = format!("group lag jobs --output json -b {}", cluster.bootstrap());
-    let counts = || fields(&shell::run(&line, "").out, &["lag", "waiting"]);
-    assert!(eventually(HANG, || counts() == [format!("{lag} {waiting}")]), "{:?}", counts());
+    let counts = || fields(&shell::run(&line, "").out, &["lag", "waiting"]).join(", ");
+    assert!(eventually(HANG, || accepted.contains(&counts())), "{}", counts());
 }
 
 #[test]
