@@ -181,7 +181,7 @@ fn a_partition_in_two_directories_is_refused() {
         let entry = entry.expect("an entry");
         fs::copy(entry.path(), second.join("orders-0").join(entry.file_name())).expect("a copy");
     }
-    refused(&[&dir, &second], &[], &["contains orders-0, which also exists as", "move the older"]);
+    refused(&[&dir, &second], &[], &["contains orders-0 with", "which also exists as", "move one"]);
     serves_again(&mut broker);
 }
 
@@ -238,7 +238,8 @@ fn a_disk_with_sole_replicas_must_be_mounted_or_given_up() {
     let refusal = |more: &[&str]| {
         let mut command = gofka_command();
         let line = line_of(command.args(flags(&[&data_dir, &disk])).args(more));
-        assert!(line.contains("the only replica of orders-0. If a disk is not mounted"), "{line}");
+        assert!(line.contains("the only in-sync replica of orders-0."), "{line}");
+        assert!(line.contains(&format!("is mounted for {}.", disk.display())), "{line}");
         line
     };
     fs::rename(&disk, &aside).expect("a directory");
@@ -250,15 +251,24 @@ fn a_disk_with_sole_replicas_must_be_mounted_or_given_up() {
     serves_again(&mut broker);
     broker.stop();
 
-    fs::remove_dir_all(&disk).expect("a directory");
-    let line = refusal(&[]);
-    let advice = line.split_once("--log.dirs.lost=").expect("the advice").1;
-    broker.set("log.dirs.lost", advice.split(',').next().expect("an ID"));
+    let advice =
+        |line: &str| line.trim().rsplit_once("--log.dirs.lost=").expect("a flag").1.to_owned();
+    fs::rename(&disk, &aside).expect("a directory");
+    broker.set("log.dirs.lost", &advice(&refusal(&[])));
     broker.resume();
     assert_eq!(records(&broker, "orders"), "");
     assert_eq!(records(&broker, "first").trim(), RECORD);
     let found = shell::run(&format!("doctor -b {}", broker.bootstrap()), "").out;
     assert!(found.contains("records were missing"), "{found}");
+    broker.stop();
+
+    // The disk is found again after all.
+    fs::remove_dir_all(&disk).expect("a directory");
+    fs::rename(&aside, &disk).expect("a directory");
+    let line = refusal(&[]);
+    assert!(line.contains("To use the older copies"), "{line}");
+    broker.set("log.dirs.lost", &advice(&line));
+    serves_again(&mut broker);
 }
 
 #[test]

@@ -45,10 +45,13 @@ pub(super) fn preflight(
             if let Some(other) = seen.insert(partition, folder.clone())
                 && may_be_same(&folder, &other)
             {
-                let other = other.display();
                 return Err(foreign(format!(
-                    "contains {name}, which also exists as {other}: move the older of the two \
-                     elsewhere"
+                    "contains {name} with {} bytes of records, which also exists as {} with {} \
+                     bytes: move one of the two elsewhere. Keep the one with the right records, \
+                     which `gofka log dump DIR` shows. It can be the older one",
+                    record_bytes(&folder),
+                    other.display(),
+                    record_bytes(&other)
                 )));
             }
         }
@@ -63,6 +66,16 @@ pub(super) fn preflight(
         }
     }
     Ok(())
+}
+
+/// The size of the segments in a partition's directory.
+fn record_bytes(folder: &Path) -> u64 {
+    let is_segment = |file: &DirEntry| {
+        matches!(names::parse_file(&file.file_name().to_string_lossy()), Some((_, names::LOG)))
+    };
+
+    let segments = entries(folder).filter(is_segment);
+    segments.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
 }
 
 /// A partition's directory that has passed [`check_entry`].

@@ -18,6 +18,7 @@ use compat_tests::faults::disk::PowerSwitch;
 use compat_tests::faults::namespace;
 use compat_tests::process::{Process, StopOnDrop, eventually, kcat_command, passes};
 use compat_tests::setup::Tool;
+use compat_tests::shell;
 use serde_json::{Value, json};
 
 const LIMIT: Duration = Duration::from_secs(120);
@@ -31,16 +32,53 @@ const AT_FIRST: usize = 20_000;
 /// A partition's name, a log directory, and whether the log there is a future copy.
 type Place = (String, PathBuf, bool);
 
-#[test]
-fn replicas_move_though_nodes_are_killed() {
-    [Tool::Kafka, Tool::Kcat].into_iter().for_each(Tool::ensure);
+fn with_two_dirs() -> Cluster {
     let mut cluster = Cluster::prepare(Kind::Gofka, &[], Environment::Loopback, &[]);
     for node in 0..NODES {
         let [first, second] = dirs(&cluster, node);
         cluster.nodes[node].set("log.dirs", &format!("{},{}", first.display(), second.display()));
     }
     cluster.form();
-    replicas_move(cluster, |cluster, node| cluster.nodes[node].kill());
+    cluster
+}
+
+#[test]
+fn replicas_move_though_nodes_are_killed() {
+    [Tool::Kafka, Tool::Kcat].into_iter().for_each(Tool::ensure);
+    replicas_move(with_two_dirs(), |cluster, node| cluster.nodes[node].kill());
+}
+
+#[test]
+fn a_node_does_not_start_without_the_disk_of_the_last_in_sync_replica() {
+    let mut cluster = with_two_dirs();
+    let [_, disk] = dirs(&cluster, 1);
+    let aside = disk.with_extension("aside");
+    for line in [
+        "topic create orders -p 1 -r 2 -c min.insync.replicas=1",
+        "partition move orders --replicas 1,2 --wait --yes",
+        &format!("partition move orders --node 1 --to-dir {} --wait", disk.display()),
+    ] {
+        shell::output_at(&cluster.nodes[0], line);
+    }
+
+    cluster.nodes[2].stop();
+    cluster.wait_until_missed(2);
+    let produce = format!("produce orders -b {}", cluster.nodes[1].bootstrap());
+    assert!(shell::run(&produce, "kept\n").status.success());
+    cluster.nodes[1].kill();
+    cluster.nodes[2].resume();
+
+    fs::rename(&disk, &aside).expect("a directory");
+    cluster.nodes[1].launch();
+    let is_refused = || cluster.nodes[1].output().contains("the only in-sync replica of orders-0");
+    assert!(eventually(LIMIT, is_refused), "{}", cluster.output());
+    cluster.nodes[1].kill();
+
+    fs::remove_dir_all(&disk).expect("a directory");
+    fs::rename(&aside, &disk).expect("a directory");
+    cluster.start_again();
+    assert!(cluster.is_in_sync("orders"));
+    assert_eq!(shell::output_at(&cluster.nodes[0], "consume orders --to end"), "kept\n");
 }
 
 #[test]

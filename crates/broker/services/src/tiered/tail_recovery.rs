@@ -203,7 +203,8 @@ async fn finish(shared: &Shared, partition: &Arc<Partition>, error: Option<&Reco
 fn report(shared: &Shared, partition: &Partition, error: &RecoveryError) {
     let text = format!(
         "its log was lost, so it serves no clients until it has the records of the latest backup. \
-         To give them up, set remote.backup.interval.ms to 0. The last attempt failed: {error}"
+         To give them up, set remote.backup.interval.ms to 0, which ends and deletes the backups \
+         of all topics. The last attempt failed: {error}"
     );
     let earlier = track(shared, partition, |progress| progress.status.error.replace(text.clone()));
     if earlier.is_none() && partition.tail_wait().is_some_and(|wait| wait.is_lost) {

@@ -133,7 +133,7 @@ pub(super) const OWN: &[ConfigKey] = &[
         Kind::List,
         None,
         "The IDs of log directories whose records you give up. A node does not start if it misses \
-         another directory that had a partition's only replica, and its error names the ID.",
+         another directory that had a partition's only in-sync replica. Its error names the ID.",
     ),
     ConfigKey::new(
         "log.encoding",
