@@ -149,6 +149,11 @@ impl Status {
         waits(&self.waiting)
     }
 
+    /// Whether any partition lacks a leader.
+    pub fn has_offline_partitions(&self) -> bool {
+        !self.partitions.offline.is_empty()
+    }
+
     /// A warning about the quorum or a stalled disk.
     pub fn warning(&self) -> Option<&str> {
         self.warning.as_deref()

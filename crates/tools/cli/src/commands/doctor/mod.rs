@@ -273,6 +273,10 @@ fn check_replicas(client: &mut Client, findings: &mut Findings) -> Result<()> {
         None => {
             findings.ok("partitions", "all partitions have a leader, with every copy in sync");
         }
+        Some(problems) if status.has_offline_partitions() && status.gone().is_empty() => {
+            let advice = "if they stay offline, gofka cluster recover shows what can be done";
+            findings.wrong("partitions", format!("{problems}; {advice}"));
+        }
         Some(problems) => findings.wrong("partitions", problems),
     }
     for wait in status.waits() {
