@@ -32,7 +32,7 @@ pub(crate) enum Action {
         says: Operations,
         #[command(flatten)]
         resource: Resource,
-        /// Apply the ACLs only to clients that connect from this address
+        /// Apply the ACLs only to clients that connect from this address or network
         #[arg(long, value_name = "ADDRESS", value_parser = host, default_value = WILDCARD)]
         #[arg(hide_default_value = true)]
         host: String,
