@@ -212,16 +212,14 @@ impl ConsumeArgs {
         let records = to.iter().map(|(partition, end)| (end - from[partition]).max(0) as u64);
         reader.expect(Some(records.sum()));
         if self.reads_all() {
-            return reader.read(&from, &to);
+            reader.read(&from, &to)?;
+        } else {
+            // A scan would ignore the properties of -X.
+            let scans = self.expression.is_some() && self.settings.is_empty();
+            let committed = Committed { access, topics: &topics, wait_max: self.wait, scans };
+            committed.read(&mut client, reader, from, &to)?;
         }
-        // A scan would ignore the properties of -X.
-        let scans = self.expression.is_some() && self.settings.is_empty();
-        Committed { access, topics: &topics, wait_max: self.wait, scans }.read(
-            &mut client,
-            reader,
-            from,
-            &to,
-        )
+        reader.check_complete()
     }
 
     /// Whether records of open and aborted transactions are read too.

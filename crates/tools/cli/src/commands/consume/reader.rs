@@ -151,6 +151,14 @@ impl Reader {
         Ok(())
     }
 
+    /// Fails if records were deleted before they could be read.
+    pub(crate) fn check_complete(&self) -> Result<(), Stop> {
+        if self.consumer.context().has_skipped.load(Ordering::Relaxed) {
+            return fail!("the output is incomplete, because records were deleted during the read");
+        }
+        Ok(())
+    }
+
     /// Like `read`, but faster if few records match. It may leave a rest, and advances `from`.
     pub(crate) fn scan(
         &mut self,
@@ -418,12 +426,16 @@ fn store(consumer: &BaseConsumer<ErrorReporter>, offsets: &Offsets) {
 
 /// Tells the user that records are skipped, and once that no broker responds.
 #[derive(Default)]
-struct ErrorReporter(AtomicBool);
+struct ErrorReporter {
+    has_reported_outage: AtomicBool,
+    has_skipped: AtomicBool,
+}
 
 impl ClientContext for ErrorReporter {
     /// librdkafka reports only in its log that it has applied `auto.offset.reset` after an error.
     fn log(&self, level: RDKafkaLogLevel, facility: &str, message: &str) {
         if matches!(level, RDKafkaLogLevel::Warning) && facility == "OFFSET" {
+            self.has_skipped.store(true, Ordering::Relaxed);
             let detail = message.split_once("]: ").map_or(message, |(_, detail)| detail);
             say(&format!(
                 "gofka: warning: the next offset does not exist any more, for example because of \
@@ -435,7 +447,7 @@ impl ClientContext for ErrorReporter {
     /// Called for every error that a poll then returns.
     fn error(&self, error: KafkaError, reason: &str) {
         let is_alone = error.rdkafka_error_code() == Some(RDKafkaErrorCode::AllBrokersDown);
-        if is_alone && !self.0.swap(true, Ordering::Relaxed) {
+        if is_alone && !self.has_reported_outage.swap(true, Ordering::Relaxed) {
             say(&format!("gofka: {reason}; still trying. Run gofka doctor to find the cause"));
         }
     }
