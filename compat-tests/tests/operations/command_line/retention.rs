@@ -1,5 +1,7 @@
 //! The commands and the broker warn before and after retention deletes records unexpectedly.
 
+use std::io::Read as _;
+
 use compat_tests::broker::Kind;
 use compat_tests::shell::{self, Shell};
 
@@ -37,7 +39,9 @@ fn a_shorter_retention_causes_a_warning_whose_command_undoes_it() {
         assert_ne!(settings(), before, "{line}");
 
         let advice = done.complaint.split_once("run gofka ").expect("a command").1;
-        shell::output_at(&shell.broker, advice.lines().next().expect("a line"));
+        let undo = advice.lines().next().expect("a line").replace('\'', "");
+        assert!(undo.ends_with(&format!(" -b {}", shell.broker.bootstrap())), "{undo}");
+        assert!(shell::run(&undo, "").status.success(), "{undo}");
         assert_eq!(settings(), before, "{line}");
     }
 }
@@ -50,6 +54,10 @@ fn a_change_that_deletes_nothing_causes_no_warning() {
     shell.output("config set --topic orders retention.ms=7d", "");
     shell.output("config delete --topic orders retention.ms", "");
     shell.output("topic alter orders -c retention.ms=-1 -c segment.ms=1h", "");
+
+    shell.output("topic create table -c cleanup.policy=compact", "");
+    shell.output("produce table -K :", "key:value\n");
+    shell.output("config set --topic table retention.ms=1", "");
 }
 
 #[test]
@@ -82,4 +90,21 @@ fn consume_warns_if_its_next_records_were_deleted() {
     let next = shell.run("consume orders --group billing -n 1", "");
     assert_eq!(next.out, "three\n");
     assert!(next.complaint.contains("records may be skipped: orders [0]"), "{next:?}");
+}
+
+#[test]
+fn an_export_fails_if_records_are_deleted_during_it() {
+    let shell = with_a_record();
+    shell.output("produce orders", &format!("{}\n", "x".repeat(1_000)).repeat(5_000));
+
+    // The full pipe and the small queue keep the command near the first record.
+    let line = "consume orders --to end -X queued.max.messages.kbytes=1 -X fetch.max.bytes=1000000";
+    let mut export = shell.spawn(line);
+    let output = export.child().stdout.as_mut().expect("a pipe");
+    output.read_exact(&mut [0]).expect("the first record");
+    shell::output_at(&shell.broker, "topic trim orders --before 5000 --yes");
+
+    let done = shell::end(export, line);
+    assert_eq!(done.status.code(), Some(1), "{}", done.complaint);
+    assert!(done.complaint.contains("the output is incomplete"), "{}", done.complaint);
 }

@@ -42,6 +42,21 @@ pub(crate) struct ClusterFlags {
 }
 
 impl ClusterFlags {
+    /// The given flags, each after a space, for a command that a message suggests.
+    pub(crate) fn as_arguments(&self) -> String {
+        let file = self.command_config.as_ref().map(|path| path.display().to_string());
+        let flags =
+            [("-b", &self.servers), ("--command-config", &file), ("--profile", &self.profile)];
+
+        let mut arguments = String::new();
+        for (flag, value) in flags {
+            if let Some(value) = value {
+                arguments.extend([" ", flag, " ", &shlex::try_quote(value).unwrap_or_default()]);
+            }
+        }
+        arguments
+    }
+
     pub(crate) fn access(&self) -> Result<ConnectionSettings, String> {
         self.as_a_client().map(ConnectionSettings::by_owner_socket)
     }

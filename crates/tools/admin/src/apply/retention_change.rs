@@ -2,24 +2,28 @@
 //!
 //! `gofka apply` refuses such a change. Single commands only warn, because scripts depend on them.
 
+use std::collections::BTreeMap;
+
 use gofka_client::blocking::Client;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 
-use super::cluster::settings_of_one_broker;
 use super::record_loss;
 use super::settings::{find, value_of};
 use crate::configs::{self, Resource};
 use crate::queue::settings::quoted;
 use crate::{OffsetSpec, Result, offsets};
 
+const POLICY: &str = "cleanup.policy";
 /// The topic settings that delete records which are stored already.
-const DELETING: [&str; 3] = ["cleanup.policy", "retention.bytes", "retention.ms"];
+const DELETING: [&str; 3] = [POLICY, "retention.bytes", "retention.ms"];
 
-/// Does [`configs::change`], and returns the warnings, each with the command that undoes its cause.
+/// Does [`configs::change`], and returns the warnings. Each has the command that undoes its cause,
+/// which ends with `connection_flags`.
 pub fn change(
     client: &mut Client,
     resource: &Resource,
     settings: Vec<(String, Option<String>)>,
+    connection_flags: &str,
 ) -> Result<Vec<String>> {
     let mut names: Vec<String> = settings.iter().map(|(name, _)| name.clone()).collect();
     names.retain(|name| is_deleting(name));
@@ -27,18 +31,28 @@ pub fn change(
         return configs::change(client, resource, settings).map(|()| Vec::new());
     }
 
-    // If the settings cannot be read, the change itself fails with a better message.
-    let before = effective_settings(client, resource).unwrap_or_default();
+    // If the change fails too, its error is the better one.
+    let before = effective_settings(client, resource);
     configs::change(client, resource, settings)?;
-    let after = effective_settings(client, resource).unwrap_or_default();
+    let compared = before.and_then(|before| Ok((before, effective_settings(client, resource)?)));
+    let (before, after) = match compared {
+        Ok(compared) => compared,
+        Err(why) => return Ok(vec![format!("cannot check whether records can be lost: {why}")]),
+    };
 
-    let warnings = names.iter().filter_map(|name| warning(resource, name, &before, &after));
-    let warnings: Vec<String> = warnings.collect();
+    let mut warnings = Vec::new();
+    for name in &names {
+        let found = before
+            .iter()
+            .find_map(|(owner, before)| warning(resource, name, before, after.get(owner)?));
+        warnings.extend(found.map(|warning| format!("{warning}{connection_flags}")));
+    }
+
     if !warnings.is_empty()
         && let Some(topic) = resource.topic_name()
         && is_empty(client, topic).unwrap_or(false)
     {
-        return Ok(Vec::new());
+        warnings.clear();
     }
     Ok(warnings)
 }
@@ -47,11 +61,22 @@ fn is_deleting(name: &str) -> bool {
     DELETING.contains(&record_loss::inheriting_key(name).map_or(name, |key| key.name))
 }
 
-fn effective_settings(client: &mut Client, resource: &Resource) -> Result<Vec<Current>> {
-    if resource.is_all_brokers() {
-        return settings_of_one_broker(client);
+/// The settings of each topic or broker that `resource` stands for. Brokers can differ.
+fn effective_settings(
+    client: &mut Client,
+    resource: &Resource,
+) -> Result<BTreeMap<String, Vec<Current>>> {
+    let mut found = BTreeMap::new();
+    if !resource.is_all_brokers() {
+        found.insert(resource.shown(), configs::describe(client, resource, false)?);
+        return Ok(found);
     }
-    configs::describe(client, resource, false)
+
+    for id in client.ids()? {
+        let broker = Resource::broker(id.to_string());
+        found.insert(broker.shown(), configs::describe(client, &broker, false)?);
+    }
+    Ok(found)
 }
 
 fn warning(
@@ -61,20 +86,23 @@ fn warning(
     after: &[Current],
 ) -> Option<String> {
     let previous = find(before, name)?;
-    find(after, name)?;
 
-    let (key, old, new, topics) = match record_loss::inheriting_key(name) {
-        Some(key) => (
-            key.name,
-            record_loss::inherited_value(key, before),
-            record_loss::inherited_value(key, after),
-            "topics that use the default".to_owned(),
-        ),
-        None => (name, value_of(before, name), value_of(after, name), resource.shown()),
+    let change = if let Some(key) = record_loss::inheriting_key(name) {
+        let old = record_loss::inherited_value(key, before);
+        let new = record_loss::inherited_value(key, after);
+        if !record_loss::is_possible(key.name, &old, Some(&new)) {
+            return None;
+        }
+        format!("the default of {} has changed from {old} to {new}, so topics", key.name)
+    } else {
+        let old = value_of(before, name);
+        let new = value_of(after, name);
+        let applies = name == POLICY || value_of(after, POLICY).contains("delete");
+        if !applies || !record_loss::is_possible(name, &old, Some(&new)) {
+            return None;
+        }
+        format!("{name} has changed from {old} to {new}, so {}", resource.shown())
     };
-    if !record_loss::is_possible(key, &old, Some(&new)) {
-        return None;
-    }
 
     let flag = resource.config_flag();
     let undo = if resource.is_source(previous.config_source) {
@@ -82,10 +110,7 @@ fn warning(
     } else {
         format!("delete {flag} {name}")
     };
-    Some(format!(
-        "{key} has changed from {old} to {new}, so {topics} can lose records within minutes. To \
-         keep them, run gofka config {undo}"
-    ))
+    Some(format!("{change} can lose records within minutes. To undo that, run gofka config {undo}"))
 }
 
 fn is_empty(client: &mut Client, topic: &str) -> Result<bool> {

@@ -6,7 +6,7 @@ use gofka_admin::apply::retention_change;
 use gofka_admin::configs::{Resource, Scope, list};
 use gofka_client::blocking::Client;
 
-use crate::{Stop, Subcommands, say};
+use crate::{ClusterFlags, Stop, Subcommands, say};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Action {
@@ -98,11 +98,11 @@ impl Subcommands<Action> {
             }
             Action::Set { owner, settings } => {
                 let settings = settings.into_iter().map(|(key, value)| (key, Some(value)));
-                Ok(change(&mut client, &owner.resource(), settings.collect())?)
+                Ok(change(&mut client, &owner.resource(), settings.collect(), &self.cluster)?)
             }
             Action::Delete { owner, keys } => {
                 let keys = keys.into_iter().map(|key| (key, None));
-                Ok(change(&mut client, &owner.resource(), keys.collect())?)
+                Ok(change(&mut client, &owner.resource(), keys.collect(), &self.cluster)?)
             }
         }
     }
@@ -113,8 +113,9 @@ pub(super) fn change(
     client: &mut Client,
     resource: &Resource,
     settings: Vec<(String, Option<String>)>,
+    cluster: &ClusterFlags,
 ) -> Result<()> {
-    for warning in retention_change::change(client, resource, settings)? {
+    for warning in retention_change::change(client, resource, settings, &cluster.as_arguments())? {
         say(&format!("gofka: warning: {warning}"));
     }
     Ok(())

@@ -24,7 +24,7 @@ use serde_json::Value;
 
 use super::config;
 use super::partition::waiting::MoveOptions;
-use crate::{Output, Stop, Subcommands, confirm, output, say};
+use crate::{ClusterFlags, Output, Stop, Subcommands, confirm, output, say};
 use restore::RestoreTopic;
 use trim::Trim;
 
@@ -137,7 +137,7 @@ pub(crate) struct Alter {
 }
 
 impl Alter {
-    fn run(self, client: &mut Client, output: Output) -> Result<(), Stop> {
+    fn run(self, client: &mut Client, cluster: &ClusterFlags, output: Output) -> Result<(), Stop> {
         let Self { name, partitions, config, replication_factor, yes, options } = self;
         let config: Vec<_> = units::plain_values(config)?
             .into_iter()
@@ -149,6 +149,7 @@ impl Alter {
                 (&name, factor.into()),
                 config,
                 (options, yes),
+                cluster,
                 output,
             );
         }
@@ -173,7 +174,7 @@ impl Alter {
         }
 
         if !config.is_empty() {
-            config::change(client, &configs::Resource::topic(&name), config)?;
+            config::change(client, &configs::Resource::topic(&name), config, cluster)?;
         }
         // Add partitions last, because that cannot be undone.
         if let Some(count) = partitions {
@@ -216,7 +217,7 @@ impl Subcommands<Action> {
                 self.output.print_or(&list, hint)
             }
             Action::Describe { names } => describe(&mut client, &names, self.output),
-            Action::Alter(alter) => alter.run(&mut client, self.output),
+            Action::Alter(alter) => alter.run(&mut client, &self.cluster, self.output),
             Action::Trim(trim) => trim.run(&mut client, self.output),
             Action::Delete { names, yes } => delete(&mut client, &names, yes),
             Action::Restore(restore) => restore.run(&mut client, self.output),

@@ -9,7 +9,7 @@ use crate::commands::config;
 use crate::commands::partition::reassign::{Plan, min_in_sync};
 use crate::commands::partition::selection::Selection;
 use crate::commands::partition::waiting::MoveOptions;
-use crate::{Output, Stop, confirm, say};
+use crate::{ClusterFlags, Output, Stop, confirm, say};
 
 const MINIMUM: &str = "min.insync.replicas";
 
@@ -21,6 +21,7 @@ pub(crate) fn change(
     (topic, factor): (&str, usize),
     mut settings: Vec<(String, Option<String>)>,
     (mut options, yes): (MoveOptions, bool),
+    cluster: &ClusterFlags,
     output: Output,
 ) -> Result<(), Stop> {
     let partitions = Selection::topic(topic).for_change(client)?;
@@ -68,7 +69,7 @@ pub(crate) fn change(
     }
     let resource = configs::Resource::topic(topic);
     if !settings.is_empty() {
-        config::change(client, &resource, settings)?;
+        config::change(client, &resource, settings, cluster)?;
     }
     let outcome = plan.run(client, options, output);
     // A closed pipe is reported only after the moves have finished.
