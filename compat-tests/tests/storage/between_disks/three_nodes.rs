@@ -77,7 +77,7 @@ fn a_node_does_not_start_without_the_disk_of_the_last_in_sync_replica() {
     fs::remove_dir_all(&disk).expect("a directory");
     fs::rename(&aside, &disk).expect("a directory");
     cluster.start_again();
-    assert!(cluster.is_in_sync("orders"));
+    shell::output_at(&cluster.nodes[0], "cluster wait --timeout 2m");
     assert_eq!(shell::output_at(&cluster.nodes[0], "consume orders --to end"), "kept\n");
 }
 

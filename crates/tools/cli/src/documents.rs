@@ -10,8 +10,13 @@ use crate::command_line::{is_command, understand};
 fn commands_in(document: &str) -> Vec<Vec<String>> {
     let code = document.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
     let lines = code.filter(|code| code.starts_with("gofka ") && !code.contains('|'));
-    let words = lines.map(|line| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
-    words.filter(|words| words.len() > 2 && is_command(&words[1])).collect()
+    lines.map(arguments).filter(|words| words.len() > 2 && is_command(&words[1])).collect()
+}
+
+/// The words that a shell passes to the command, without its redirections.
+fn arguments(line: &str) -> Vec<String> {
+    let words = shlex::split(line).unwrap_or_else(|| panic!("a quote is not closed: {line}"));
+    words.into_iter().take_while(|word| !["<", ">"].contains(&word.as_str())).collect()
 }
 
 #[test]
