@@ -12,6 +12,9 @@ async function main(isFixed) {
     await producer.send({ topic: 'results', messages: [{ value: String(order) }] })
   }
   await producer.disconnect()
+
+  // After a fault, KafkaJS can keep a socket that outlasts its disconnect.
+  process.exit()
 }
 
 main(process.argv[2] === 'fixed')

@@ -40,7 +40,9 @@ async function main(isFixed) {
   await consumer.run({ autoCommit: false, eachMessage })
   await once(process.stdin.resume(), 'end')
   await Promise.all([admin.disconnect(), consumer.disconnect()])
-  console.log([...invoices.values()].join('\n'))
+
+  // After a fault, KafkaJS can keep a socket or a timer that outlasts its disconnect.
+  process.stdout.write(`${[...invoices.values()].join('\n')}\n`, () => process.exit())
 }
 
 main(process.argv[2] === 'fixed')
