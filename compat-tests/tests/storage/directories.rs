@@ -181,7 +181,7 @@ fn a_partition_in_two_directories_is_refused() {
         let entry = entry.expect("an entry");
         fs::copy(entry.path(), second.join("orders-0").join(entry.file_name())).expect("a copy");
     }
-    refused(&[&dir, &second], &[], &["contains orders-0 with", "which also exists as", "move one"]);
+    refused(&[&dir, &second], &[], &["another log directory has too (orders-0 has", "Move one"]);
     serves_again(&mut broker);
 }
 

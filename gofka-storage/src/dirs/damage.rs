@@ -134,8 +134,8 @@ impl LogDirs {
             self.has_lost_synced_records.store(true, Ordering::Relaxed);
             tracing::error!(partition = %log.partition,
                 "the directory of a partition's only replica is missing, so its log starts empty \
-                 and may assign offsets again. If a disk is not mounted, mount it and restart. \
-                 Otherwise, restore the topic, or reset the offsets of its consumer groups");
+                 and may assign offsets again. Restore the topic, or reset the offsets of its \
+                 consumer groups");
         }
     }
 

@@ -31,6 +31,7 @@ pub(super) fn preflight(
         let foreign = |problem| OpenError::Foreign { dir: dir.clone(), problem };
         let closed = closed_at(dir);
         let mut old = Vec::new();
+        let mut duplicates = Vec::new();
         let is_marked = meta.is_some() || dir.join(names::META_PROPERTIES).exists();
         let check = |entry: &DirEntry| check_entry(entry, is_marked, closed, summaries);
         for checked in parallel::map(threads, &entries(dir).collect::<Vec<_>>(), check) {
@@ -45,15 +46,22 @@ pub(super) fn preflight(
             if let Some(other) = seen.insert(partition, folder.clone())
                 && may_be_same(&folder, &other)
             {
-                return Err(foreign(format!(
-                    "contains {name} with {} bytes of records, which also exists as {} with {} \
-                     bytes: move one of the two elsewhere. Keep the one with the right records, \
-                     which `gofka log dump DIR` shows. It can be the older one",
+                duplicates.push(format!(
+                    "{name} has {} bytes of records here, and {} in {}",
                     record_bytes(&folder),
-                    other.display(),
-                    record_bytes(&other)
-                )));
+                    record_bytes(&other),
+                    other.display()
+                ));
             }
+        }
+        if !duplicates.is_empty() {
+            duplicates.sort_unstable();
+            return Err(foreign(format!(
+                "contains partitions that another log directory has too ({}). Move one copy of \
+                 each elsewhere. Keep the one with the right records, which `gofka log dump DIR` \
+                 shows. It can be the older one",
+                duplicates.join("; ")
+            )));
         }
         if !old.is_empty() {
             old.sort_unstable();

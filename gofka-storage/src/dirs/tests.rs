@@ -133,7 +133,7 @@ fn a_partition_in_two_directories_is_refused_unless_one_is_of_another_topic() {
         .unwrap();
     let line = refusal(&paths);
     assert!(
-        line.contains("contains a-0 with 0 bytes") && !line.contains("/a-0 with 0 bytes"),
+        line.contains("a-0 has 0 bytes of records here") && !line.contains(", and 0 in"),
         "{line}"
     );
     let other = meta::partition_metadata(TopicId(Uuid::from_u128(9)));

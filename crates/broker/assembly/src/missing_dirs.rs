@@ -154,8 +154,8 @@ fn refusal(
     };
 
     let alternative = if needed.iter().any(|replica| replica.has_older_copy) {
-        "To use the older copies on the present disks, and give up the records that were written \
-         since those were last in use"
+        "The present disks have older copies, and only the disks of the previous start have the \
+         records that were written since. To use the older copies, and give up those records"
     } else {
         "To give up its records"
     };
