@@ -91,6 +91,7 @@ pub const KNOWN_DIFFERENCES: &[KnownDifference] = &[
     known("describe-configs/all-keys", 4..=4, "BROKER listeners/1", AT_START),
     known("describe-configs/all-keys", 4..=4, "BROKER log.dir.journal.bytes", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.dir.min.free.bytes", OURS),
+    known("describe-configs/all-keys", 4..=4, "BROKER log.dirs.lost", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.encoding", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.level", OURS),
     known("describe-configs/all-keys", 4..=4, "BROKER log.remote.storage.enable", OURS),
