@@ -24,6 +24,7 @@ pub(super) const DIFFERENCES: &[(&str, &[&str])] = &[
             "broker metrics.access: ours",
             "broker log.dir.journal.bytes: ours",
             "broker log.dir.min.free.bytes: ours",
+            "broker log.dirs.lost: ours",
             "broker log.encoding: ours",
             "broker log.scrub.interval.ms: ours",
             "broker log.scrub.io.max.bytes.per.second: ours",
