@@ -232,12 +232,7 @@ impl Log {
 /// Whether a segment has a readable timestamp within `limit_ms`.
 fn is_known_newer(segment: &Segment, now: TimestampMs, limit_ms: u64) -> bool {
     let Ok(Some((largest, _))) = segment.largest() else { return false };
-    age_ms(largest, now) <= limit_ms
-}
-
-/// Zero for a time that lies ahead.
-pub(crate) fn age_ms(time: TimestampMs, now: TimestampMs) -> u64 {
-    u64::try_from(now.0.saturating_sub(time.0)).unwrap_or(0)
+    largest.age_ms(now) <= limit_ms
 }
 
 /// Whether every record of a segment is older than `limit_ms`; without timestamps, whether its file

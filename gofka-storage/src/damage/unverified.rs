@@ -13,7 +13,6 @@ use gofka_core::time::TimestampMs;
 use super::state::Recopy;
 use crate::error::StorageError;
 use crate::log::Log;
-use crate::retention::age_ms;
 
 impl Log {
     /// Whether the start or the compacted segments have to be compared with other replicas.
@@ -48,7 +47,7 @@ impl Log {
             TimestampType::LogAppendTime => 0,
         };
         let appended = TimestampMs(newest.0.saturating_sub_unsigned(ahead_ms));
-        age_ms(appended, now) >= config.delete_retention_ms
+        appended.age_ms(now) >= config.delete_retention_ms
     }
 
     /// Keeps the runs of the cleaner that begin until `time` from removing tombstones and markers.
@@ -102,7 +101,7 @@ impl Log {
         let config = self.config();
         let retention = config.retention();
 
-        let is_too_old = retention.ms.is_some_and(|limit| age_ms(newest, now) > limit)
+        let is_too_old = retention.ms.is_some_and(|limit| newest.age_ms(now) > limit)
             && config.queues.is_empty();
         let is_too_large = retention.bytes.is_some_and(|limit| self.size_bytes() >= limit);
         config.cleanup_policy.delete && (is_too_old || is_too_large)

@@ -18,6 +18,13 @@ impl TimestampMs {
     /// "No timestamp" as Kafka writes it.
     pub const NONE: Self = Self(-1);
 
+    /// The milliseconds from this time to `now`. Zero for a time that lies ahead.
+    #[must_use]
+    #[inline]
+    pub fn age_ms(self, now: Self) -> u64 {
+        u64::try_from(now.0.saturating_sub(self.0)).unwrap_or(0)
+    }
+
     /// Reads a time of RFC 3339, also without its seconds, or its date alone. Without a zone it is
     /// UTC.
     #[must_use]

@@ -20,7 +20,7 @@ impl Partition {
     #[inline]
     pub(super) fn check_age(&self, header: &BatchHeader, config: &TopicConfig, now: TimestampMs) {
         let timestamp = header.max_timestamp;
-        let age_ms = u64::try_from(now.0.saturating_sub(timestamp.0)).unwrap_or(0);
+        let age_ms = timestamp.age_ms(now);
 
         // A negative timestamp means that the records have none.
         if age_ms > AGE_MIN_MS && timestamp.0 >= 0 {
