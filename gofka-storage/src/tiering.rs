@@ -34,8 +34,13 @@ impl AbortedRange {
 }
 
 impl Log {
-    /// Notes on the disk that the log lacks records of a backup until `epoch` begins.
+    /// Notes on the disk that the log lacks records of a backup until `epoch` begins. An earlier
+    /// mark that still applies stays.
     pub fn mark_incomplete(&self, epoch: LeaderEpoch) -> Result<(), StorageError> {
+        if self.is_incomplete() {
+            return Ok(());
+        }
+
         let path = self.dir().join(names::INCOMPLETE);
         self.health.disk().replace(&path, format!("{}\n", epoch.0).as_bytes(), true)
     }

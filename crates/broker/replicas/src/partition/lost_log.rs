@@ -12,7 +12,7 @@ use gofka_core::replica::LeaderAndIsr;
 use gofka_core::tiered::{StoredKind, StoredLog};
 use gofka_core::time::{MonotonicMs, Now};
 use gofka_raft::PartitionImage;
-use gofka_storage::{AppendError, LogDirs, StorageError};
+use gofka_storage::{AppendError, LogDirs};
 
 use super::leadership::{Brokers, Owner};
 use super::replica::Partition;
@@ -77,17 +77,6 @@ impl Partition {
         self.tier.lost_log.lock().was_missing = true;
     }
 
-    /// Stores that this replica waits for a lost log, so that a restart does not take the log for
-    /// that of a new partition. Waits for the disk.
-    pub fn remember_lost_log(&self) -> Result<(), StorageError> {
-        match self.tail_wait() {
-            Some(wait) if wait.is_lost && !self.log.is_incomplete() => {
-                self.log.mark_incomplete(wait.epoch)
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Appends and syncs `batches` of a tail that begins at `start`, with their offsets and epochs.
     /// Does nothing if the replica no longer waits. Waits for the disk.
     pub fn append_tail(
@@ -103,9 +92,7 @@ impl Partition {
             return Ok(());
         };
         // After a restart, a part of the tail must not pass for a whole log.
-        if !self.log.is_incomplete() {
-            self.log.mark_incomplete(told.epoch)?;
-        }
+        self.log.mark_incomplete(told.epoch)?;
         // DeleteRecords may have put the start inside a batch.
         let start = start.min(first.header.base_offset);
         if self.log.log_end_offset() < start {

@@ -78,10 +78,13 @@ fn waiting_replicas(shared: &Shared) -> Vec<Arc<Partition>> {
     map.here().filter(|partition| partition.tail_wait().is_some()).cloned().collect()
 }
 
+/// Marks each lost log, so that a restart does not take it for the log of a new partition.
 async fn remember_losses(shared: &Shared, waiting: &[Arc<Partition>]) {
     for partition in waiting {
+        let Some(wait) = partition.tail_wait().filter(|wait| wait.is_lost) else { continue };
+
         let local = partition.clone();
-        if let Err(error) = blocking(move || local.remember_lost_log()).await {
+        if let Err(error) = blocking(move || local.log().mark_incomplete(wait.epoch)).await {
             report(shared, partition, &AppendError::from(error).into());
         }
     }
