@@ -266,7 +266,7 @@ fn a_disk_with_sole_replicas_must_be_mounted_or_given_up() {
     fs::remove_dir_all(&disk).expect("a directory");
     fs::rename(&aside, &disk).expect("a directory");
     let line = refusal(&[]);
-    assert!(line.contains("To use the older copies"), "{line}");
+    assert!(line.contains("To use the older replica"), "{line}");
     broker.set("log.dirs.lost", &advice(&line));
     serves_again(&mut broker);
 }

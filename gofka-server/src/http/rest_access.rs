@@ -13,7 +13,7 @@ use gofka_auth::authorizer::Operation;
 use gofka_auth::principal::Principal;
 use gofka_auth::sasl::Mechanism;
 use gofka_config::ServerConfig;
-use gofka_core::config::{ConfigValue, broker_setting};
+use gofka_core::config::broker_setting;
 use gofka_raft::MetadataImage;
 use gofka_rest::{Admitted, Caller};
 use gofka_rest_format::routes::PREFIX;
@@ -51,12 +51,8 @@ impl From<Refusal> for Error {
 impl RestGuard {
     /// Fails if `rest.cors.origins` has something that no browser would send.
     pub fn new(guard: Arc<Guard>, listeners: Arc<KafkaListeners>) -> Result<Self, RunError> {
-        let origins = match guard.config.value(broker_setting::REST_CORS_ORIGINS) {
-            Some(ConfigValue::List(origins)) => {
-                origins.iter().map(|text| parse_origin(text)).collect::<Result<_, _>>()?
-            }
-            _ => Vec::new(),
-        };
+        let origins = guard.config.list(broker_setting::REST_CORS_ORIGINS);
+        let origins = origins.iter().map(|text| parse_origin(text)).collect::<Result<_, _>>()?;
         let config = &guard.config;
         let is_auto = config.text(broker_setting::REST_ACCESS) == "auto";
         let logins = config.logins.iter().filter(|(name, _)| !config.requires_certificate(name));

@@ -5,8 +5,9 @@
 //! complete replica.
 
 use gofka_config::ServerConfig;
-use gofka_core::config::{ConfigValue, broker_setting};
+use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId, TopicPartition, Uuid};
+use gofka_core::topic_name;
 use gofka_node::log;
 use gofka_raft::{Controller, MetadataImage, PartitionImage};
 use gofka_storage::{LogDirs, encode_id};
@@ -21,8 +22,8 @@ struct MissingReplica {
     is_sole: bool,
     /// No other replica is known to have all acknowledged records.
     is_needed: bool,
-    /// A disk that was away at the previous start has a copy.
-    has_older_copy: bool,
+    /// A disk that was away at the previous start has an older log of it.
+    has_older_log: bool,
 }
 
 /// The partitions whose logs are gone with a log directory. Fails if records may be lost.
@@ -37,7 +38,7 @@ pub(super) fn check(
     let earlier = image.brokers.get(&node).map(|broker| broker.log_dirs.as_slice());
     let earlier = earlier.unwrap_or_default();
 
-    let given_up = given_up_ids(config);
+    let given_up = config.list(broker_setting::LOG_DIRS_LOST);
     if present.iter().any(|id| given_up.contains(&encode_id(*id))) {
         log::warn!(
             "log.dirs.lost names a directory that is in use, so the node would start without it: \
@@ -63,7 +64,7 @@ pub(super) fn check(
     // A member without any of its directories replaces a lost node, which needs no operator.
     let is_replacement = gone.len() == earlier.len() && !controller.is_alone();
     if is_replacement {
-        missing.retain(|replica| replica.is_sole && replica.has_older_copy);
+        missing.retain(|replica| replica.is_sole && replica.has_older_log);
     } else {
         missing.retain(|replica| replica.is_needed);
     }
@@ -87,13 +88,6 @@ pub(super) fn check(
     Ok(partitions)
 }
 
-fn given_up_ids(config: &ServerConfig) -> Vec<String> {
-    match config.value(broker_setting::LOG_DIRS_LOST) {
-        Some(ConfigValue::List(ids)) => ids,
-        _ => Vec::new(),
-    }
-}
-
 fn missing_replicas(
     image: &MetadataImage,
     node: NodeId,
@@ -115,7 +109,7 @@ fn missing_replicas(
                 topic_id: topic.id,
                 is_sole,
                 is_needed: is_sole || is_last_in_sync(partition, node),
-                has_older_copy: dirs.has_folder(&name, present),
+                has_older_log: dirs.has_folder(&name, present),
                 name,
             });
         }
@@ -146,16 +140,17 @@ fn refusal(
     };
 
     // A user knows their own topics better than the internal ones.
-    let example = needed.iter().min_by_key(|replica| replica.name.topic.as_str().starts_with('_'));
+    let example =
+        needed.iter().min_by_key(|replica| topic_name::is_internal(replica.name.topic.as_str()));
     let example = example.map(|replica| replica.name.to_string()).unwrap_or_default();
     let others = match needed.len() - 1 {
         0 => String::new(),
         count => format!(" and of {count} more"),
     };
 
-    let alternative = if needed.iter().any(|replica| replica.has_older_copy) {
-        "The present disks have older copies, and only the disks of the previous start have the \
-         records that were written since. To use the older copies, and give up those records"
+    let alternative = if needed.iter().any(|replica| replica.has_older_log) {
+        "A disk that is mounted now has an older replica, which lacks the newest records. To use \
+         the older replica, and give up the newest records"
     } else {
         "To give up its records"
     };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use gofka_auth::authorizer::AuthorizerRules;
 use gofka_auth::sasl::{LoginRules, TokenKey};
-use gofka_core::config::{ConfigValue, Setting, StaticConfig, broker_setting};
+use gofka_core::config::{ConfigValue, List, Setting, StaticConfig, broker_setting};
 use gofka_core::security::TLS_LISTENER;
 use gofka_tiered::store::StoreSettings;
 use gofka_tls::settings::{ClientAuth, TlsSettings};
@@ -110,6 +110,11 @@ impl ServerConfig {
     /// Whether the value is `true`.
     pub fn is_on(&self, setting: Setting<bool>) -> bool {
         Resolver(&self.fixed.0).is_on(setting)
+    }
+
+    /// The entries of a list. A list that is not set has none.
+    pub fn list(&self, setting: Setting<List>) -> Vec<String> {
+        Resolver(&self.fixed.0).names(setting)
     }
 
     /// A text, empty where there is none.
