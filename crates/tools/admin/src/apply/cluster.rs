@@ -8,8 +8,8 @@ use super::context::Context;
 use super::difference::{Action, Difference, Entry, Obstacle};
 use super::file::{ClusterEntry, ClusterFile, access_name};
 use super::settings::{self, Alteration, Resource};
-use super::{Line, at_line, record_loss};
-use crate::{Result, configs, fail, security};
+use super::{Line, at_line};
+use crate::{Result, configs, fail, record_loss, security, setting_values};
 
 #[derive(Default)]
 pub(super) struct ClusterChanges<'a> {
@@ -51,13 +51,13 @@ impl<'a> ClusterChanges<'a> {
 
         let mut values = Vec::new();
         for (name, setting) in &wanted.settings.values {
-            let new = settings::normal(name, &setting.value);
-            let is_set = settings::find(&shared, name).is_some();
-            if is_set && settings::value_of(&shared, name) == new {
+            let new = setting_values::normal(name, &setting.value);
+            let is_set = setting_values::find(&shared, name).is_some();
+            if is_set && setting_values::value_of(&shared, name) == new {
                 continue;
             }
 
-            let old = settings::value_of(if is_set { &shared } else { &effective }, name);
+            let old = setting_values::value_of(if is_set { &shared } else { &effective }, name);
             let old = if old.is_empty() { "default" } else { &old };
             let entry = Entry { kind: "cluster", name: "config", line: setting.line };
             let difference = entry.differs(Action::Change, format!("{name}: {old} -> {new}"));

@@ -17,8 +17,6 @@ mod line;
 mod plan;
 mod prune;
 mod quotas;
-mod record_loss;
-pub mod retention_change;
 mod schemas;
 mod settings;
 mod topics;

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{Target, text};
-use gofka_core::config::{ConfigSource, any_broker_key, group_key, topic_key};
+use gofka_core::config::ConfigSource;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 use kafka_protocol::messages::incremental_alter_configs_request::{
@@ -15,11 +15,12 @@ use kafka_protocol::messages::{
     DescribeConfigsRequest, DescribeConfigsResponse, IncrementalAlterConfigsRequest,
 };
 
+use super::at_line;
 use super::difference::{Action, Allowed, Difference, Entry, Obstacle};
 use super::file::Settings;
-use super::{at_line, record_loss};
 use crate::queue::settings::RESET;
-use crate::{Result, check_operation, first_errors};
+use crate::setting_values::{find, normal, value_of};
+use crate::{Result, check_operation, first_errors, record_loss};
 
 /// The resources in one request. Kafka's controller writes at most 10,000 records for a request.
 const BATCH: usize = 200;
@@ -153,23 +154,6 @@ fn changed_values<'a>(wanted: &'a Settings, current: &[Current]) -> Vec<(String,
         }
     }
     values
-}
-
-pub(super) fn find<'a>(current: &'a [Current], name: &str) -> Option<&'a Current> {
-    current.iter().find(|setting| setting.name.as_str() == name)
-}
-
-pub(super) fn value_of(current: &[Current], name: &str) -> String {
-    normal(name, find(current, name).and_then(|found| found.value.as_deref()).unwrap_or_default())
-}
-
-/// The spelling in which brokers report a value.
-pub(super) fn normal(name: &str, value: &str) -> String {
-    let value = value.trim().to_owned();
-    match topic_key(name).or_else(|| group_key(name)).or_else(|| any_broker_key(name)) {
-        Some(key) => key.normal(value),
-        None => value,
-    }
 }
 
 /// Makes the changes that the user has accepted. Others may have changed the settings since the

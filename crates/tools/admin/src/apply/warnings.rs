@@ -13,7 +13,7 @@ use crate::queue::settings::{
     DEAD_LETTERS, GroupSettings, ORDER, RESET, TAKES_DEAD_LETTERS, TopicRetention, WAITS_FOR,
 };
 use crate::queue::{order, overview};
-use crate::{Result, acl_effect, security};
+use crate::{Result, acl_effect, security, setting_values};
 
 const POLICY: &str = "cleanup.policy";
 
@@ -52,7 +52,9 @@ pub(super) fn about_topics(
         let mut values = future_values(client, &existing, name)?;
         for topic in &new {
             let setting = topic.settings.values.get(name);
-            values.push(setting.map_or_else(String::new, |set| settings::normal(name, &set.value)));
+            values.push(
+                setting.map_or_else(String::new, |set| setting_values::normal(name, &set.value)),
+            );
         }
 
         for (topic, value) in existing.iter().chain(&new).zip(values) {
@@ -141,7 +143,7 @@ pub(super) fn about_order(
 
 fn wants_order(queue: &Queue) -> bool {
     let setting = queue.settings.values.get(ORDER);
-    setting.is_some_and(|setting| settings::normal(ORDER, &setting.value) == "true")
+    setting.is_some_and(|setting| setting_values::normal(ORDER, &setting.value) == "true")
 }
 
 /// The value of the setting `name` for each topic once the file is applied; empty if unknown.
@@ -154,15 +156,15 @@ fn future_values(client: &mut Client, topics: &[&Topic], name: &str) -> Result<V
         // A dry run may lack the permission.
         let current = current.unwrap_or_default();
         let wanted = &topics[index].settings;
-        let is_set = settings::find(current, name).is_some_and(settings::is_override);
+        let is_set = setting_values::find(current, name).is_some_and(settings::is_override);
         let stays = is_set && !wanted.is_complete;
 
         values.push(match wanted.values.get(name) {
             Some(setting) if !(setting.is_implied && stays) => {
-                settings::normal(name, &setting.value)
+                setting_values::normal(name, &setting.value)
             }
             None if is_set && !stays => String::new(),
-            _ => settings::value_of(current, name),
+            _ => setting_values::value_of(current, name),
         });
         Ok(())
     })?;

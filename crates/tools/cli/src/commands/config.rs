@@ -1,9 +1,8 @@
 //! `gofka config`: shows and changes the settings of topics, groups and brokers.
 
 use clap::{Args, Subcommand};
-use gofka_admin::Result;
-use gofka_admin::apply::retention_change;
 use gofka_admin::configs::{Resource, Scope, list};
+use gofka_admin::{Result, retention_change};
 use gofka_client::blocking::Client;
 
 use crate::{ClusterFlags, Stop, Subcommands, say};

@@ -3,12 +3,12 @@
 use gofka_core::config::{ConfigKey, ConfigSource, TOPIC_CONFIGS};
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 
-use super::settings::{find, value_of};
 use crate::queue::settings::{COPY, DEAD_LETTERS, TAKES_DEAD_LETTERS, WAITS_FOR, split_queues};
+use crate::setting_values::{find, value_of};
 
 /// `old` is the value in effect, whether it is set or inherited. `new` is `None` for a return to
 /// the default, which brokers do not report reliably, and which may differ between them.
-pub(super) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
+pub(crate) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
     match name {
         "retention.ms"
         | "retention.bytes"
@@ -35,12 +35,12 @@ pub(super) fn is_possible(name: &str, old: &str, new: Option<&str>) -> bool {
 }
 
 /// The topic setting whose default is the broker setting `name`.
-pub(super) fn inheriting_key(name: &str) -> Option<&'static ConfigKey> {
+pub(crate) fn inheriting_key(name: &str) -> Option<&'static ConfigKey> {
     TOPIC_CONFIGS.iter().find(|key| key.synonyms.iter().any(|(synonym, _)| *synonym == name))
 }
 
 /// The value of `key` that topics inherit from a broker with the `effective` settings.
-pub(super) fn inherited_value(key: &ConfigKey, effective: &[Current]) -> String {
+pub(crate) fn inherited_value(key: &ConfigKey, effective: &[Current]) -> String {
     let mut known: Vec<_> =
         key.synonyms.iter().filter_map(|(synonym, _)| find(effective, synonym)).collect();
     known.retain(|setting| setting.value.is_some());
@@ -53,7 +53,7 @@ pub(super) fn inherited_value(key: &ConfigKey, effective: &[Current]) -> String 
 }
 
 /// Converts the `value` of a broker's `synonym` to the unit of the topic setting `key`.
-pub(super) fn in_topic_unit(key: &ConfigKey, synonym: &str, value: &str) -> String {
+pub(crate) fn in_topic_unit(key: &ConfigKey, synonym: &str, value: &str) -> String {
     let found = key.synonyms.iter().find(|(known, _)| *known == synonym);
     let scale = found.map_or(1, |(_, scale)| *scale);
 

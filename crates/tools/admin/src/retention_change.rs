@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use gofka_client::blocking::Client;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResourceResult as Current;
 
-use super::record_loss;
-use super::settings::{find, value_of};
 use crate::configs::{self, Resource};
 use crate::queue::settings::quoted;
-use crate::{OffsetSpec, Result, offsets};
+use crate::setting_values::{find, value_of};
+use crate::{OffsetSpec, Result, offsets, record_loss};
 
 const POLICY: &str = "cleanup.policy";
 /// The topic settings that delete records which are stored already.
@@ -87,23 +86,24 @@ fn warning(
 ) -> Option<String> {
     let previous = find(before, name)?;
 
-    let change = if let Some(key) = record_loss::inheriting_key(name) {
-        let old = record_loss::inherited_value(key, before);
-        let new = record_loss::inherited_value(key, after);
-        if !record_loss::is_possible(key.name, &old, Some(&new)) {
-            return None;
-        }
-        format!("the default of {} has changed from {old} to {new}, so topics", key.name)
-    } else {
-        let old = value_of(before, name);
-        let new = value_of(after, name);
-        let applies = name == POLICY || value_of(after, POLICY).contains("delete");
-        if !applies || !record_loss::is_possible(name, &old, Some(&new)) {
-            return None;
-        }
-        format!("{name} has changed from {old} to {new}, so {}", resource.shown())
-    };
+    let inherited = record_loss::inheriting_key(name);
+    let setting = inherited.map_or(name, |key| key.name);
+    let [old, new] = [before, after].map(|settings| match inherited {
+        Some(key) => record_loss::inherited_value(key, settings),
+        None => value_of(settings, name),
+    });
 
+    // Retention deletes nothing from a topic that is only compacted.
+    let applies =
+        inherited.is_some() || name == POLICY || value_of(after, POLICY).contains("delete");
+    if !applies || !record_loss::is_possible(setting, &old, Some(&new)) {
+        return None;
+    }
+
+    let change = match inherited {
+        Some(_) => format!("the default of {setting} has changed from {old} to {new}, so topics"),
+        None => format!("{setting} has changed from {old} to {new}, so {}", resource.shown()),
+    };
     let flag = resource.config_flag();
     let undo = if resource.is_source(previous.config_source) {
         format!("set {flag} {}", quoted(&format!("{name}={}", value_of(before, name))))
