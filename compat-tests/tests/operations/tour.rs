@@ -78,8 +78,13 @@ fn what_the_documents_say_is_true() {
     let dir = tempfile::tempdir().expect("a folder");
     let environment = vec![format!("PATH={}", programs(dir.path()))];
     let terminal = Terminal { environment, ..Terminal::default() };
+
+    // That page repeats the examples of `--help`, and starts no broker for them.
+    let mut documents = document::all();
+    documents.retain(|(path, _)| !path.ends_with("docs/reference/commands.md"));
+
     thread::scope(|scope| {
-        for (document, text) in document::all() {
+        for (document, text) in documents {
             let mut doc_test = DocTest::new(terminal.clone());
             scope.spawn(move || {
                 doc_test.run(&document, &text).unwrap_or_else(|wrong| panic!("{wrong}"));

@@ -155,10 +155,7 @@ fn help(argument: &Arg) -> String {
 /// The paragraphs of a help text as Markdown. Examples and indented lines become blocks of text.
 fn paragraphs(text: &str) -> Vec<String> {
     let convert = |paragraph: &str| match paragraph.strip_prefix("Example: ") {
-        // The tests of the docs would run an inline command that names its server.
-        Some(example) if example.contains('\n') || example.contains("localhost") => {
-            format!("{EXAMPLE}\n\n{}", fenced(example))
-        }
+        Some(example) if example.contains('\n') => format!("{EXAMPLE}\n\n{}", fenced(example)),
         Some(example) => format!("{EXAMPLE} `{example}`"),
         None if paragraph.lines().any(|line| line.starts_with(' ')) => fenced(paragraph),
         None => prose(paragraph),
