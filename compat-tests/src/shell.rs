@@ -49,6 +49,13 @@ impl Shell {
         done.out
     }
 
+    /// The one warning of a command that succeeds.
+    pub fn warning(&self, line: &str) -> String {
+        let done = self.run(line, "");
+        assert!(done.status.success() && done.complaint.lines().count() == 1, "{line}: {done:?}");
+        done.complaint
+    }
+
     /// Writes "old", which is of two hours ago, and "new".
     pub fn write_old_and_new(&self, topic: &str) {
         let old = now_ms() - 2 * 3_600_000;

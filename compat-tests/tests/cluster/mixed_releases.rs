@@ -383,11 +383,15 @@ fn a_queue_keeps_its_state_within_one_record_until_the_last_node_is_upgraded() {
     let worker = QueueWorker::start(&cluster.bootstrap(), "jobs jobs", HOLDING);
     queues::wait_for_counts(&cluster, queues::WAITING + 1, 20_000);
 
-    // An upgraded leader also counts the waiting jobs that the worker cannot reach yet.
-    let counts =
-        [20_000, queues::WAITING].map(|waiting| format!("{} {waiting}", queues::WAITING + 1));
     for node in 0..NODES {
-        queues::wait_for_any_counts(&cluster, &counts);
+        // An upgraded leader also counts the waiting jobs that the worker cannot reach yet.
+        let has_counts = |leader: usize| {
+            let waiting = if leader < node { queues::WAITING } else { 20_000 };
+            queues::counts(&cluster) == format!("{} {waiting}", queues::WAITING + 1)
+        };
+        let is_right = eventually(HANG, || cluster.leader("jobs").is_some_and(has_counts));
+        assert!(is_right, "{node}: {:?}, {}", cluster.leader("jobs"), queues::counts(&cluster));
+
         assert!(cluster.is_in_sync("jobs") && cluster.is_in_sync("__share_group_state"));
         assert_eq!(worker.files.lines("started"), [""; 0]);
         cluster.nodes[node].stop();

@@ -41,13 +41,14 @@ pub(super) fn fill(cluster: &Cluster) {
 
 /// Waits until the group has these values in the columns `lag` and `waiting`.
 pub(super) fn wait_for_counts(cluster: &Cluster, lag: usize, waiting: usize) {
-    wait_for_any_counts(cluster, &[format!("{lag} {waiting}")]);
+    let expected = format!("{lag} {waiting}");
+    assert!(eventually(HANG, || counts(cluster) == expected), "{}", counts(cluster));
 }
 
-pub(super) fn wait_for_any_counts(cluster: &Cluster, accepted: &[String]) {
+/// The columns `lag` and `waiting` of the group.
+pub(super) fn counts(cluster: &Cluster) -> String {
     let line = format!("group lag jobs --output json -b {}", cluster.bootstrap());
-    let counts = || fields(&shell::run(&line, "").out, &["lag", "waiting"]).join(", ");
-    assert!(eventually(HANG, || accepted.contains(&counts())), "{}", counts());
+    fields(&shell::run(&line, "").out, &["lag", "waiting"]).join(", ")
 }
 
 #[test]

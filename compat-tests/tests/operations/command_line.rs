@@ -41,7 +41,7 @@ use compat_tests::judge::{brokers, live};
 use compat_tests::process::{Process, eventually, kcat_command, passes};
 use compat_tests::raw::Client;
 use compat_tests::setup::Tool;
-use compat_tests::shell::{Shell, end, output_at};
+use compat_tests::shell::{Shell, end};
 use compat_tests::{paths, wire, wrong_clock};
 use rustix::process::Signal;
 use serde_json::Value;
@@ -183,10 +183,13 @@ fn settings(shell: &Shell) {
     assert_eq!(keeps_none, shell.broker.kind() == Kind::Kafka, "{slow:?}");
     let list = "config list --topic orders";
     assert_eq!(shell.output(list, ""), "retention.ms\t86400000\ttopic\n");
-    output_at(&shell.broker, "config set --topic orders retention.ms=5000 cleanup.policy=compact");
+    let warned =
+        shell.warning("config set --topic orders retention.ms=5000 cleanup.policy=compact");
+    assert!(warned.contains("cleanup.policy has changed from delete to compact"), "{warned}");
     let set = shell.output(list, "");
     assert_eq!(set, "cleanup.policy\tcompact\ttopic\nretention.ms\t5000\ttopic\n");
-    output_at(&shell.broker, "config delete --topic orders retention.ms cleanup.policy");
+    let warned = shell.warning("config delete --topic orders retention.ms cleanup.policy");
+    assert!(warned.contains("cleanup.policy has changed from compact to delete"), "{warned}");
     assert_eq!(shell.output(list, ""), "");
     assert!(shell.output(&format!("{list} --all"), "").contains("retention.ms\t604800000\t"));
     let wrong = shell.complaint("config set --topic orders retention.ms=soon");

@@ -6,7 +6,7 @@ use compat_tests::first_user::Node;
 use compat_tests::judge::live;
 use compat_tests::process::eventually;
 use compat_tests::queue_worker::{HOLDING, QueueWorker, fields};
-use compat_tests::shell::{Shell, output_at, run};
+use compat_tests::shell::{Shell, run};
 use compat_tests::time_limits::HANG;
 use rustix::process::Signal;
 use serde_json::json;
@@ -77,7 +77,8 @@ fn create_and_doctor_name_skipped_jobs_and_unsafe_retention() {
     shell.output(advice, "");
     assert!(shell.output("config list --topic mails", "").contains("other,mailers"));
 
-    output_at(&shell.broker, "config set --topic mails retention.ms=1");
+    let warned = shell.warning("config set --topic mails retention.ms=1");
+    assert!(warned.contains("retention.ms has changed from 604800000 to 1,"), "{warned}");
     shell.output("produce mails", "c\n");
     let doctor = || shell.run("doctor", "").out;
     assert!(eventually(HANG, || doctor().contains("mailers keeps topic mails")), "{}", doctor());
