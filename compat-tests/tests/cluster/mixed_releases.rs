@@ -8,6 +8,7 @@ use compat_tests::broker::{Broker, Kind, NodeAddress, gofka_command};
 use compat_tests::cluster::upgrade::{self, Programs};
 use compat_tests::cluster::{Cluster, Environment, NODES, revocation};
 use compat_tests::faults::namespace;
+use compat_tests::first_user::Node;
 use compat_tests::fixture::{mirror, tiered};
 use compat_tests::object_store::TestStore;
 use compat_tests::process::{eventually, passes};
@@ -79,6 +80,23 @@ fn a_leader_of_0_5_refuses_a_late_marker_of_transaction_version_2() {
     cluster.start_again();
 
     late_requests::check_marker_after_two_elections(&(cluster, relay), late_requests::VERSION_2);
+}
+
+#[test]
+fn release_0_5_does_not_start_after_acl_enforce() {
+    let earlier = binary(RELEASE_0_5);
+    let mut node = Node::start(&[]);
+    node.add("alice", "--admin");
+    node.shell.output("acl enforce --yes", "");
+
+    let broker = &mut node.shell.broker;
+    broker.stop();
+    broker.run_program(&earlier);
+    let refusal = broker.start_in_vain();
+    assert!(refusal.contains("does not support level 3"), "{refusal}");
+
+    broker.run_program(&paths::gofka());
+    broker.resume();
 }
 
 #[test]

@@ -16,6 +16,9 @@ use crate::request_types::FeatureUpdate;
 pub const OWN_FEATURES: &str = "gofka.";
 const LOWERED: &str = "gofka.lowered.";
 
+/// The first level of [`RECOVERY_FEATURE`] that 0.5.0 does not support.
+const RELEASE_0_6_LEVEL: i16 = 3;
+
 const METADATA: &str = "metadata.version";
 /// Kafka 4.4's. It is not finalized unasked: the release before refuses a cluster that has it.
 pub const METADATA_VERSION_MAX: i16 = 33;
@@ -65,6 +68,11 @@ pub(crate) fn finalize_features(image: &MetadataImage, features: &[(&str, i16)])
     };
     let records = features.iter().filter(is_due).map(|(name, level)| record(name, *level));
     Decision { records: records.collect(), answer: () }
+}
+
+/// The records that keep releases up to 0.5.0 out, before a change that they would ignore.
+pub(super) fn refuse_release_0_5(image: &MetadataImage) -> Vec<MetadataRecord> {
+    finalize_features(image, &[(RECOVERY_FEATURE, RELEASE_0_6_LEVEL)]).records
 }
 
 /// Applies all of `updates`, which name one feature each, or none.

@@ -128,8 +128,8 @@ pub const SECURITY_FEATURE: &str = "gofka.security.version";
 /// other's metadata (ADR 21). It keeps earlier releases out. It is hidden from clients.
 pub const RECOVERY_FEATURE: &str = "gofka.recovery.version";
 /// The level of [`RECOVERY_FEATURE`] that brokers support. The levels from 2 on add no record:
-/// their rules apply while the registered brokers support them. Only an ordered queue finalizes
-/// level 3.
+/// their rules apply while the registered brokers support them. Only an ordered queue and
+/// `gofka acl enforce` finalize level 3.
 pub const RECOVERY_LEVEL_MAX: i16 = 3;
 
 /// ACLs or quotas that one request may change.

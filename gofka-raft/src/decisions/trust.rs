@@ -7,6 +7,7 @@ use gofka_core::ids::Uuid;
 use gofka_core::time::TimestampMs;
 
 use super::Decision;
+use super::features::refuse_release_0_5;
 use crate::image::MetadataImage;
 use crate::image::trust::{
     CertificateAuthority, Encryption, Fingerprint, Installed, JoinToken, NodeCertificate,
@@ -27,7 +28,7 @@ pub(crate) fn change_trust(
 ) -> Decision<Result<(), ApiError>> {
     let mut trust = Trust::clone(&image.trust);
     match apply(&mut trust, change.clone()) {
-        Ok(()) => Decision { records: records(&image.trust, trust), answer: Ok(()) },
+        Ok(()) => Decision { records: records(image, trust), answer: Ok(()) },
         Err(why) => {
             let answer = Err(ApiError::new(ErrorCode::PolicyViolation, why));
             Decision { records: Vec::new(), answer }
@@ -67,7 +68,7 @@ pub(crate) fn review_trust(
     {
         trust.policy.revoked.insert(former.fingerprint);
     }
-    Decision { records: records(&image.trust, trust), answer: () }
+    Decision { records: records(image, trust), answer: () }
 }
 
 fn apply(trust: &mut Trust, change: TrustChange) -> Result<(), &'static str> {
@@ -204,11 +205,18 @@ fn switch_authority(trust: &mut Trust, members: Vec<Uuid>) -> Result<(), &'stati
     Ok(())
 }
 
-/// The records that turn `before` into `after`.
-fn records(before: &Trust, after: Trust) -> Vec<MetadataRecord> {
+/// The records that turn the trust of `image` into `after`.
+fn records(image: &MetadataImage, after: Trust) -> Vec<MetadataRecord> {
+    let before = &image.trust;
+    let mut records = Vec::new();
+
+    // Earlier releases would serve clients that no ACL allows.
+    if after.policy.enforces_acls {
+        records.extend(refuse_release_0_5(image));
+    }
+
     let gone = before.nodes.keys().filter(|key| !after.nodes.contains_key(*key));
-    let mut records: Vec<MetadataRecord> =
-        gone.map(|key| MetadataRecord::NodeTrust { key: key.clone(), node: None }).collect();
+    records.extend(gone.map(|key| MetadataRecord::NodeTrust { key: key.clone(), node: None }));
     if after.policy != before.policy {
         records.push(MetadataRecord::TrustPolicy(Box::new(after.policy)));
     }
@@ -221,7 +229,9 @@ fn records(before: &Trust, after: Trust) -> Vec<MetadataRecord> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decisions::testing::Cluster;
+    use crate::decisions::RECOVERY_FEATURE;
+    use crate::decisions::testing::{Cluster, registration};
+    use crate::request_types::{BrokerRegistration, FeatureRange};
 
     fn print(name: &str) -> Fingerprint {
         Fingerprint(name.to_owned())
@@ -262,6 +272,24 @@ mod tests {
         }
         assert_eq!(cluster.image.trust.policy.signer, Some(authority("first")));
         cluster
+    }
+
+    #[test]
+    fn enforced_acls_keep_out_a_release_that_would_ignore_them() {
+        let broker = |id, max| BrokerRegistration {
+            features: [(RECOVERY_FEATURE.to_owned(), FeatureRange { min: 0, max })].into(),
+            ..registration(id, 1)
+        };
+
+        for is_enforced in [false, true] {
+            let mut cluster = Cluster::of_brokers(0);
+            cluster.register(&broker(0, 3)).unwrap();
+            change(&mut cluster, &TrustChange::Found(authority("first"))).unwrap();
+            change(&mut cluster, &TrustChange::EnforceAcls(is_enforced)).unwrap();
+
+            let refusal = cluster.register(&broker(1, 2)).err().map(|error| error.code);
+            assert_eq!(refusal, is_enforced.then_some(ErrorCode::UnsupportedVersion));
+        }
     }
 
     #[test]

@@ -4,14 +4,12 @@ use gofka_core::config::{group_setting, topic_setting};
 use gofka_core::error::ApiError;
 
 use super::change::invalid_config;
-use crate::decisions::{RECOVERY_FEATURE, finalize_features};
+use crate::decisions::features::refuse_release_0_5;
 use crate::image::{ConfigMap, MetadataImage};
 use crate::record::MetadataRecord;
 
 const ORDER: &str = group_setting::SHARE_ORDER_BY_KEY.name();
 const WAIT: &str = topic_setting::RETENTION_WAIT_FOR_QUEUES.name();
-/// The level of [`RECOVERY_FEATURE`] that keeps those releases out.
-const ORDER_LEVEL: i16 = 3;
 
 /// Refuses the settings while a broker of such a release is registered.
 pub(super) fn check(image: &MetadataImage, wanted: &ConfigMap) -> Result<(), ApiError> {
@@ -30,5 +28,5 @@ pub(super) fn fence(image: &MetadataImage, wanted: &ConfigMap) -> Vec<MetadataRe
     if !wanted.get(ORDER).is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
         return Vec::new();
     }
-    finalize_features(image, &[(RECOVERY_FEATURE, ORDER_LEVEL)]).records
+    refuse_release_0_5(image)
 }
