@@ -117,7 +117,11 @@ fn another_nodes_directory_is_refused() {
 fn another_clusters_directory_is_refused() {
     let (mut one, other) = (stopped(), stopped());
     let (dir, foreign) = (one.data_dir(), other.data_dir());
-    refused(&[&dir, &foreign], &[], &["belongs to cluster", foreign.to_str().expect("utf-8")]);
+    refused(
+        &[&dir, &foreign],
+        &[],
+        &["belongs to cluster", "disk is mounted", foreign.to_str().expect("utf-8")],
+    );
     serves_again(&mut one);
 }
 

@@ -18,9 +18,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
-const IF_DAMAGED: &str = "If meta.properties is damaged, restore that file from a backup, or \
-    write it with the lines version=1, node.id=ID and cluster.id=ID. Both IDs are in \
-    __cluster_metadata-0/quorum-state";
+const IF_DAMAGED: &str = "First check that the right disk is mounted for every directory, because \
+    a start without the disks creates a new cluster. Only if meta.properties is damaged, restore \
+    that file from a backup, or write it with the lines version=1, node.id=ID and cluster.id=ID. \
+    Both IDs are in __cluster_metadata-0/quorum-state";
 
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot

@@ -7,7 +7,7 @@
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId, TopicPartition, Uuid};
-use gofka_core::topic_name;
+use gofka_core::topic_name::{self, CONSUMER_OFFSETS};
 use gofka_node::log;
 use gofka_raft::{Controller, MetadataImage, PartitionImage};
 use gofka_storage::{LogDirs, encode_id};
@@ -148,6 +148,9 @@ fn refusal(
         count => format!(" and of {count} more"),
     };
 
+    let has_offsets = needed.iter().any(|replica| replica.name.topic.as_str() == CONSUMER_OFFSETS);
+    let offsets = if has_offsets { ", including the committed offsets of groups" } else { "" };
+
     let alternative = if needed.iter().any(|replica| replica.has_older_log) {
         "A disk that is mounted now has an older replica, which lacks the newest records. To use \
          the older replica, and give up the newest records"
@@ -157,7 +160,7 @@ fn refusal(
 
     RunError(format!(
         "a log directory from the previous start is missing, with the only in-sync replica of \
-         {example}{others}. {advice}. {alternative}, start the node with --{}={}",
+         {example}{others}{offsets}. {advice}. {alternative}, start the node with --{}={}",
         broker_setting::LOG_DIRS_LOST,
         gone.join(",")
     ))
