@@ -49,7 +49,9 @@ impl FoundFiles<'_> {
             || listed_bases(&manifest).any(|base| self.is_inside_a_segment(base))
         {
             tracing::warn!(dir = %self.place.dir.display(),
-                "the manifest is older than the log's segments; rebuilding it from them");
+                "the manifest is older than the log's segments; rebuilding it from them. If \
+                 records now count as missing because Kafka or an earlier release has used the \
+                 directory, see \"Downgrading\" in the upgrade guide");
             return None;
         }
 
