@@ -108,3 +108,18 @@ fn an_export_fails_if_records_are_deleted_during_it() {
     assert_eq!(done.status.code(), Some(1), "{}", done.complaint);
     assert!(done.complaint.contains("the output is incomplete"), "{}", done.complaint);
 }
+
+#[test]
+fn a_start_offset_that_has_been_deleted_gives_a_warning() {
+    let shell = with_a_record();
+    shell.output("produce orders", "1\n2\n3\n");
+    shell::output_at(&shell.broker, "topic trim orders --before 3 --yes");
+
+    let warned = shell.warning("consume orders --from 2 --to end");
+    assert!(warned.contains("offset 2 of orders-0 has been deleted"), "{warned}");
+    assert!(warned.contains("begins at offset 3"), "{warned}");
+
+    for from in [0, 3] {
+        assert_eq!(shell.output(&format!("consume orders --from {from} --to end"), ""), "3\n");
+    }
+}

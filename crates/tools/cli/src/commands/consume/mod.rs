@@ -17,7 +17,7 @@ use clap::{Parser, ValueEnum};
 use gofka_admin::offset_spec::{OFFSET_SPECS, any_offset, past_offset};
 use gofka_admin::{ConnectionSettings, OffsetSpec, Result, clock, fail, offsets};
 use gofka_client::blocking::Client;
-use gofka_client::name_of;
+use gofka_client::{Offsets, name_of};
 use gofka_filter::Decoder;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use rdkafka::config::RDKafkaLogLevel;
@@ -26,7 +26,7 @@ use super::config;
 use crate::librdkafka::{self, plain};
 use crate::record_format::{RecordFormat, TEMPLATE, template};
 use crate::registry_connection::RegistryFlag;
-use crate::{ClusterFlags, Stop};
+use crate::{ClusterFlags, Stop, say};
 use committed::Committed;
 use decode::Decoding;
 use parts::Parts;
@@ -207,6 +207,8 @@ impl ConsumeArgs {
             }
             spec => offsets::resolve(&mut client, &topics, spec.at(now))?,
         };
+        warn_if_deleted(self.from, &from);
+
         let Some(to) = self.to else { return reader.follow(&from) };
         let to = offsets::resolve(&mut client, &topics, to.at(now))?;
         let records = to.iter().map(|(partition, end)| (end - from[partition]).max(0) as u64);
@@ -251,6 +253,22 @@ impl ConsumeArgs {
         Ok(Reader::new(&config, shape, count, self.group.is_some())
             .map_err(|error| plain(&error))?)
     }
+}
+
+/// Warns if a log begins after the offset of `--from`. Offset 0 commonly means the beginning.
+fn warn_if_deleted(wanted: OffsetSpec, starts: &Offsets) {
+    let OffsetSpec::At(offset @ 1..) = wanted else { return };
+    let mut later = starts.iter().filter(|(_, start)| **start > offset);
+    let Some(((topic, partition), start)) = later.next() else { return };
+
+    let others = match later.count() {
+        0 => String::new(),
+        count => format!(". Other partitions that begin after it: {count}"),
+    };
+    say(&format!(
+        "gofka: warning: offset {offset} of {topic}-{partition} has been deleted, so reading \
+         begins at offset {start}{others}"
+    ));
 }
 
 fn matching_topics(client: &mut Client, pattern: &PatternSubscription) -> Result<Vec<String>> {
