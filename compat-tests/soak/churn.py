@@ -21,12 +21,6 @@ from programs import LIMIT, eventually
 from rest_client import LINES, values
 
 PARTITIONS = 3
-QUEUE_SETTINGS = [
-    "errors.deadletterqueue.copy.record.enable",
-    "errors.deadletterqueue.topic.name",
-    "share.auto.offset.reset",
-    "share.retry.backoff.ms",
-]
 
 
 @dataclass(frozen=True)
@@ -110,9 +104,7 @@ def delete_idle_queues(turn: Round) -> None:
     """Share groups never expire, and a node stays a member for a while after a lease."""
     for group in map(json.loads, turn.node.run("group", "list", "--output=json").splitlines()):
         if group["group"].startswith(f"{turn.kind}-") and group["state"].lower() == "empty":
-            turn.node.run("group", "delete", group["group"])
-            # A group's settings outlive it.
-            turn.node.run("config", "delete", "--group", group["group"], *QUEUE_SETTINGS)
+            turn.node.run("queue", "delete", group["group"], "--yes")
 
 
 def topics(turn: Round) -> None:
