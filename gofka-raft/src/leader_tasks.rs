@@ -54,15 +54,31 @@ pub(crate) fn configured_extra_time(layers: &ConfigLayers<'_>) -> Duration {
 impl LeaderTasks {
     /// Does the tasks whenever this member leads.
     pub(crate) async fn run(self) {
-        // A slow broker must not delay the checks.
+        // Neither a slow broker nor a queue of proposals may delay the checks.
         let elections_due = Notify::new();
+        let growth_due = Notify::new();
         tokio::select! {
-            () = self.check(&elections_due) => {}
+            () = self.check(&elections_due, &growth_due) => {}
+            () = self.grow(&growth_due) => {}
             () = leader_return::run(&self.node, &self.proposer, &elections_due) => {}
         }
     }
 
-    async fn check(&self, elections_due: &Notify) {
+    /// Adds the voters and the replicas that the cluster can have, whenever that is `due`.
+    async fn grow(&self, due: &Notify) {
+        let mut complete_at = None;
+        loop {
+            due.notified().await;
+            if self.node.leading_term().await.is_none() {
+                continue;
+            }
+
+            self.voters.raise_voters().await;
+            complete_at = raise_replication(&self.node, &self.proposer, complete_at).await;
+        }
+    }
+
+    async fn check(&self, elections_due: &Notify, growth_due: &Notify) {
         let node = &self.node;
         // Every decision here uses these metrics: raft publishes its other metrics later, and
         // nothing would wake this task again.
@@ -70,7 +86,6 @@ impl LeaderTasks {
         // With the term that they belong to.
         let mut leases: Option<(u64, BrokerLeases)> = None;
         let mut predecessor = None;
-        let mut complete_at = None;
         let mut leader_return = LeaderReturn::default();
         loop {
             let leader = metrics.borrow_and_update().current_leader.map(node_of);
@@ -82,22 +97,24 @@ impl LeaderTasks {
             let term = if is_alone { None } else { node.leading_term().await };
             let wait = match term {
                 Some(term) => {
-                    let current = match leases.filter(|(of, _)| *of == term) {
+                    let mut current = match leases.take().filter(|(of, _)| *of == term) {
                         // Brokers that get no messages cannot respond.
                         Some(_) if node.peers.is_resigning.load(Ordering::Relaxed) => {
                             BrokerLeases::new(node.now(), None)
                         }
-                        Some((_, leases)) => leases.checked(node.now()),
+                        Some((_, leases)) => leases,
                         None => BrokerLeases::new(self.begin_term(predecessor).await, predecessor),
                     };
-                    leases = Some((term, current));
+                    current.note_check(node.now(), node.hears_quorum());
                     self.fence_lost(&current).await;
-                    self.voters.raise_voters().await;
-                    complete_at = raise_replication(node, &self.proposer, complete_at).await;
+
+                    growth_due.notify_one();
                     if leader_return.is_due(node, &self.proposer.fixed) {
                         elections_due.notify_one();
                     }
+
                     let can_be_lost = !self.lost(&current, RARE_CHECK_PAUSE).is_empty();
+                    leases = Some((term, current));
                     Some(if can_be_lost { CHECK_PAUSE } else { RARE_CHECK_PAUSE })
                 }
                 None => None,

@@ -106,7 +106,8 @@ pub fn run(run: &Run) -> Result<Report, String> {
     let mut test_bed = TestBed::new(cluster, traces, run.workload());
     test_bed.users = users;
     let outcome = inject_faults(&mut test_bed, run);
-    let (mut history, loss) = outcome.map_err(|error| format!("{kind:?} {title}: {error}"))?;
+    let (mut history, loss) = outcome
+        .map_err(|error| format!("{kind:?} {title}: {error}\n{}", test_bed.cluster.output()))?;
     if run.faults.contains(&Fault::MetadataRolledBack) {
         // The older metadata may lack the deletion of a topic (durability.md).
         history.deleted.values_mut().for_each(|deletion| deletion.acknowledged = None);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use gofka_core::leader_lease::Contact;
 
 use crate::decisions::testing::registration;
@@ -68,4 +69,27 @@ async fn a_broker_that_is_unfenced_gets_a_new_lease_before_it_responds_to_raft()
 
     let contact = active.inner.node.peers.contacts.of(id);
     assert!(matches!(contact, Some(Contact::Heard(at)) if at >= sent_at), "{contact:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_controller_with_slow_commits_fences_a_broker_that_is_cut_off() {
+    let net = Net::default();
+    let nodes = brokers(&net).await;
+    let lost = nodes[0].controller.node();
+    let active = &nodes[2].controller;
+    *net.disk.lock() = Duration::from_millis(300);
+
+    // The metadata changes all the time, so each proposal waits for others.
+    let changes = join_all((0..8).map(async |_| {
+        loop {
+            drop(active.allocate_producer_ids(active.node()).await);
+        }
+    }));
+    net.cut.lock().insert(nodes[0].address.clone());
+
+    tokio::select! {
+        _ = changes => {}
+        () = eventually(|| !active.image().is_live(lost)) => {}
+    }
+    assert!(active.image().is_live(nodes[1].controller.node()));
 }

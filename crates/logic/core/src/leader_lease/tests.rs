@@ -51,7 +51,7 @@ fn lease_ends(begin: u64, last: u64, is_leader: bool) -> u64 {
 }
 
 /// When a controller takes from `BROKER` what it leads.
-fn lost_at(leases: BrokerLeases, contact: Option<Contact>) -> u64 {
+fn lost_at(leases: &BrokerLeases, contact: Option<Contact>) -> u64 {
     first(0, |now| leases.loss(BROKER, contact, Duration::ZERO, at(*now)).is_some())
 }
 
@@ -80,7 +80,7 @@ fn a_lease_is_over_before_another_broker_can_lead() {
     let last = 10 * ms(HEARTBEAT);
     for begin in (0..1_000).step_by(10) {
         // The broker alone is cut off.
-        let alone = lost_at(BrokerLeases::new(at(0), None), Some(Contact::Heard(at(last))));
+        let alone = lost_at(&BrokerLeases::new(at(0), None), Some(Contact::Heard(at(last))));
         let ends = lease_ends(begin, last, false);
         assert!(last + ms(QUORUM_TIMEOUT) <= ends && ends <= last + ms(LEADER_LEASE) + 1);
         assert!(ends < alone, "{begin}: {ends}, {alone}");
@@ -88,13 +88,13 @@ fn a_lease_is_over_before_another_broker_can_lead() {
         // The broker is cut off together with its controller. The other voters have responded to
         // that controller at `last`, and elect another one as soon as they may.
         let elected = last + ms(VOTER_LEASE);
-        let together = lost_at(BrokerLeases::new(at(elected), Some(OTHER)), None);
+        let together = lost_at(&BrokerLeases::new(at(elected), Some(OTHER)), None);
         let ends = lease_ends(begin, last + ms(MAJORITY_TIMEOUT), false);
         assert!(ends < together, "{begin}: {ends}, {together}");
 
         // That controller is on the same node, and the new one has had no contact with it for long.
         let leases = BrokerLeases::new(at(elected), Some(BROKER));
-        let itself = lost_at(leases, Some(Contact::Heard(at(0))));
+        let itself = lost_at(&leases, Some(Contact::Heard(at(0))));
         let ends = lease_ends(begin, last, true);
         assert!(ends <= last + ms(CONTROLLER_LEASE) + 1 && ends < itself, "{ends}, {itself}");
     }
@@ -246,12 +246,41 @@ fn the_silence_that_has_ended_the_last_term_counts_in_the_next_one() {
 
 #[test]
 fn a_paused_controller_fences_no_broker_at_once() {
-    let leases = BrokerLeases::new(MonotonicMs(0), None).checked(MonotonicMs(500));
+    let mut leases = BrokerLeases::new(MonotonicMs(0), None);
+    leases.note_check(at(500), true);
     let is_lost = |leases: &BrokerLeases, now| {
         leases.loss(NodeId(2), Some(Contact::Heard(at(10_000))), Duration::ZERO, at(now)).is_some()
     };
     assert!(is_lost(&leases, 15_000));
-    let awake = leases.checked(MonotonicMs(15_000));
-    assert!(!is_lost(&awake, 15_000));
-    assert!(is_lost(&awake, 16_501));
+    leases.note_check(at(15_000), true);
+    assert!(!is_lost(&leases, 16_500));
+    assert!(is_lost(&leases, 16_501));
+}
+
+#[test]
+fn a_controller_that_pauses_again_and_again_still_finds_a_lost_broker() {
+    let mut leases = BrokerLeases::new(at(0), None);
+    let is_lost = |leases: &BrokerLeases, heard, now| {
+        leases.loss(BROKER, Some(Contact::Heard(at(heard))), Duration::ZERO, at(now)).is_some()
+    };
+
+    // It runs for 300 ms of every 2 s.
+    for round in 0..8 {
+        let (stopped, resumed) = (round * 2_000 + 300, (round + 1) * 2_000);
+        leases.note_check(at(stopped), true);
+        leases.note_check(at(resumed), true);
+
+        assert_eq!(is_lost(&leases, 0, resumed), round >= 5, "round {round}");
+        assert!(!is_lost(&leases, round * 2_000, resumed));
+    }
+}
+
+#[test]
+fn the_time_without_a_majority_counts_against_no_broker() {
+    let mut leases = BrokerLeases::new(at(0), None);
+    for now in (100..=5_000).step_by(100) {
+        leases.note_check(at(now), now <= 1_000);
+    }
+
+    assert_eq!(lost_at(&leases, Some(Contact::Heard(at(0)))), 5_501);
 }
