@@ -6,6 +6,7 @@
 //! sends nothing until another one is elected: for raft and the leases, that is a leader that is
 //! cut off. One task, owned by the controller; it sleeps while a majority responds in time.
 
+use std::iter;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use gofka_core::disk_stall::SUSPECT_WAIT;
 use gofka_core::ids::NodeId;
 use openraft::ServerState;
 
+use crate::network::handshakes::first_handshake;
 use crate::network::peers::PeerApi;
 use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
@@ -84,7 +86,7 @@ pub(crate) async fn should_resign(node: &Node) -> bool {
         return false;
     }
 
-    while round_trip(node, None).await > SLOW_ROUND_TRIP && has_successor(node).await {
+    while has_slow_network(node).await && has_successor(node).await {
         if node.now().since(begun) >= SLOW_FOR {
             // A full link is slow too, and that of a successor may be next.
             return node.handovers.busy_for().is_zero();
@@ -92,6 +94,20 @@ pub(crate) async fn should_resign(node: &Node) -> bool {
         tokio::time::sleep(CHECK_DELAY).await;
     }
     false
+}
+
+/// Whether no majority of the voters, this member included, accepts a connection quickly.
+async fn has_slow_network(node: &Node) -> bool {
+    let voters = node.voters();
+    let handshakes = voters.iter().map(|id| async move {
+        *id == node.id
+            || first_handshake(node, iter::once(*id))
+                .await
+                .is_some_and(|time| time <= SLOW_ROUND_TRIP)
+    });
+
+    let quick = future::join_all(handshakes).await.into_iter().filter(|is_quick| *is_quick);
+    quick.count() <= voters.len() / 2
 }
 
 fn others_can_elect(node: &Node) -> bool {
@@ -113,7 +129,7 @@ async fn has_successor(node: &Node) -> bool {
 
 /// Whether this member can stand for election, and reaches a majority quickly without `leader`.
 pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
-    let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
+    let is_quick = async || round_trip(node, leader).await <= QUICK_ROUND_TRIP;
     let disk = node.log.disk_space();
     if !node.has_vote() || !disk.can_write() || disk.pending_io.wait() >= SUSPECT_WAIT {
         return false;
@@ -127,11 +143,11 @@ pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
     can_lead
 }
 
-/// The time until a majority of the voters, this member included, has returned a handshake; the
-/// maximum if none does. Unlike raft's messages, handshakes wait for no disk.
-async fn round_trip(node: &Node, without: Option<NodeId>) -> Duration {
+/// The time until a majority of the voters, this member included, has responded to a greeting;
+/// the maximum if none does. Unlike raft's messages, greetings wait for no disk.
+async fn round_trip(node: &Node, without: NodeId) -> Duration {
     let (voters, begun) = (node.voters(), node.now());
-    let greeted = voters.iter().filter(|id| Some(**id) != without).map(|id| async move {
+    let greeted = voters.iter().filter(|id| **id != without).map(|id| async move {
         let is_alive = *id == node.id || node.is_alive(*id, &node.member(*id)?).await;
         is_alive.then(|| node.now().since(begun))
     });

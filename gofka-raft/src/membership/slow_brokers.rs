@@ -12,14 +12,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::stream::FuturesUnordered;
-use futures_util::{StreamExt, future};
+use futures_util::future;
 use gofka_core::ids::{BrokerEpoch, NodeId};
 use gofka_core::time::MonotonicMs;
 
 use crate::decisions::partitions_that_can_spare;
 use crate::handovers;
 use crate::image::{BrokerImage, MetadataImage};
+use crate::network::handshakes::first_handshake;
 use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
 use crate::propose::Proposer;
@@ -27,8 +27,6 @@ use crate::requests::SetSlow;
 
 /// Handshakes at once, because a congested link drops some.
 const HANDSHAKES: usize = 6;
-/// A handshake that takes longer was sent again, and may have waited for the end of an outage.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_millis(950);
 /// A member with more extra time has just had a heartbeat that was over 200 ms late.
 const LATE_EXTRA_TIME: Duration = Duration::from_secs(2);
 /// After each check.
@@ -158,17 +156,6 @@ pub(crate) async fn is_slow(node: &Node, broker: NodeId) -> bool {
     .await;
     own.is_some_and(|time| time > SLOW_ROUND_TRIP)
         && best.is_some_and(|time| time <= QUICK_ROUND_TRIP)
-}
-
-/// The time until the first of these members has accepted a connection.
-async fn first_handshake(node: &Node, members: impl Iterator<Item = NodeId>) -> Option<Duration> {
-    let begun = node.now();
-    let handshakes = members.filter_map(|id| node.member(id)).map(|member| async move {
-        node.peers.peers.accepts(&node.peers.relocations.address_of(&member)).await
-    });
-    let any = handshakes.collect::<FuturesUnordered<_>>().any(future::ready);
-    let is_accepted = tokio::time::timeout(HANDSHAKE_TIMEOUT, any).await == Ok(true);
-    is_accepted.then(|| node.now().since(begun))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! log neither votes nor confirms entries under its former identity.
 
 mod contacts;
+pub(crate) mod handshakes;
 pub(crate) mod messages;
 pub(crate) mod peers;
 mod relocations;

@@ -29,6 +29,8 @@ pub(crate) struct Net {
     pub(crate) cut: Arc<Mutex<HashSet<String>>>,
     /// Each call from or to one of these takes [`SLOW`] longer.
     pub(crate) slow: Arc<Mutex<HashSet<String>>>,
+    /// Calls take as long for these, but the kernel accepts connections at once.
+    pub(crate) busy: Arc<Mutex<HashSet<String>>>,
     /// Names that resolve to another address. A connection keeps the address that it has got.
     pub(crate) stale_names: Arc<Mutex<HashMap<String, String>>>,
     /// The delay of each response that needs a disk write first.
@@ -85,7 +87,9 @@ impl Peers for Port {
             };
             let syncs = matches!(api, PeerApi::Append | PeerApi::Vote);
             let disk = if syncs { *self.net.disk.lock() } else { Duration::ZERO };
-            let is_slow = |one: &str| self.net.slow.lock().contains(one);
+            let is_slow = |one: &str| {
+                self.net.slow.lock().contains(one) || self.net.busy.lock().contains(one)
+            };
             let answer = async {
                 if is_slow(address) || is_slow(&self.own) {
                     tokio::time::sleep(SLOW).await;

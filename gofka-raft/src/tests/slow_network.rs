@@ -47,6 +47,15 @@ async fn a_leader_stays_where_no_other_would_be_quicker() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_lacks_cpu_time_stays() {
+    let net = Net::default();
+    let nodes = leader_first(&net).await;
+
+    net.busy.lock().insert(nodes[0].address.clone());
+    assert!(!should_resign(&nodes[0].controller.inner.node).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_member_is_slow_only_if_its_own_network_is() {
     let net = Net::default();
     let nodes = leader_first(&net).await;
