@@ -6,6 +6,7 @@
 //! one; there is no second path for metadata.
 
 pub mod balancer;
+mod confirmations;
 mod controller;
 pub mod decisions;
 mod drain_requests;

@@ -14,6 +14,7 @@ use openraft::{Membership, ServerState};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
+use crate::confirmations::Confirmations;
 use crate::handovers::Handovers;
 use crate::image::MetadataImage;
 use crate::log::LogStore;
@@ -53,6 +54,7 @@ pub(crate) struct Node {
     /// Notified when another voter has begun a new generation.
     pub(crate) new_generation: Notify,
     pub(crate) handovers: Arc<Handovers>,
+    pub(crate) confirmations: Confirmations,
 }
 
 /// Whether the node with this id and directory is among the voters of `members`.
@@ -166,10 +168,13 @@ impl Node {
         if self.voters().len() < 2 {
             return true;
         }
-        let confirmed =
-            tokio::time::timeout(CONFIRM_TIMEOUT, self.raft.ensure_linearizable()).await;
-        let same_term = self.raft.metrics().borrow().current_term == term;
-        matches!(confirmed, Ok(Ok(_))) && same_term
+
+        let confirm = async {
+            let confirmed =
+                tokio::time::timeout(CONFIRM_TIMEOUT, self.raft.ensure_linearizable()).await;
+            matches!(confirmed, Ok(Ok(_))).then(|| self.raft.metrics().borrow().current_term)
+        };
+        self.confirmations.next(confirm).await == Some(term)
     }
 
     /// Whether this node has contact with an active controller that has a majority. Cheap enough

@@ -12,6 +12,7 @@ use openraft::{Config, EntryPayload, Membership, ServerState, SnapshotPolicy, St
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 
+use crate::confirmations::Confirmations;
 use crate::decisions::FIRST_NAMED_NODE;
 use crate::election::{RAFT_INTERVAL_MS, VOTE_LEASE_MS};
 use crate::handovers::Handovers;
@@ -215,6 +216,7 @@ pub(crate) async fn start(options: &ControllerOptions) -> Result<Started, StartE
         caught_up: Notify::new(),
         new_generation: Notify::new(),
         handovers: Arc::new(Handovers::new(options.node_id, options.clock.clone())),
+        confirmations: Confirmations::default(),
     };
     Ok(Started { node, removed, alone, diverged })
 }
