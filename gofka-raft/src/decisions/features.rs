@@ -8,16 +8,13 @@ use std::fmt::Display;
 use gofka_core::error::{ApiError, ErrorCode};
 
 use super::{Decision, FEATURES, RECOVERY_FEATURE};
-use crate::image::{BACKUP_FEATURE, BrokerImage, MIRROR_FEATURE, MetadataImage};
+use crate::image::{BACKUP_FEATURE, BrokerImage, MIRROR_FEATURE, MetadataImage, RELEASE_0_6_LEVEL};
 use crate::record::MetadataRecord;
 use crate::request_types::FeatureUpdate;
 
 /// The prefix of Gofka's own features, which are hidden from clients.
 pub const OWN_FEATURES: &str = "gofka.";
 const LOWERED: &str = "gofka.lowered.";
-
-/// The first level of [`RECOVERY_FEATURE`] that 0.5.0 does not support.
-const RELEASE_0_6_LEVEL: i16 = 3;
 
 const METADATA: &str = "metadata.version";
 /// Kafka 4.4's. It is not finalized unasked: the release before refuses a cluster that has it.

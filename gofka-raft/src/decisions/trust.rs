@@ -26,6 +26,12 @@ pub(crate) fn change_trust(
     image: &MetadataImage,
     change: &TrustChange,
 ) -> Decision<Result<(), ApiError>> {
+    if matches!(change, TrustChange::EnforceAcls(true))
+        && let Err(refusal) = image.check_acl_enforcement()
+    {
+        return Decision { records: Vec::new(), answer: Err(refusal) };
+    }
+
     let mut trust = Trust::clone(&image.trust);
     match apply(&mut trust, change.clone()) {
         Ok(()) => Decision { records: records(image, trust), answer: Ok(()) },
@@ -289,6 +295,11 @@ mod tests {
 
             let refusal = cluster.register(&broker(1, 2)).err().map(|error| error.code);
             assert_eq!(refusal, is_enforced.then_some(ErrorCode::UnsupportedVersion));
+
+            if !is_enforced {
+                let refusal = change(&mut cluster, &TrustChange::EnforceAcls(true)).unwrap_err();
+                assert!(refusal.contains("broker 1 runs an earlier release"), "{refusal}");
+            }
         }
     }
 

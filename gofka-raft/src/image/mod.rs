@@ -34,6 +34,7 @@ pub use deleted_topics::DeletedTopics;
 pub use mirrors::{MIRROR_FEATURE, MIRROR_LEVEL_MAX};
 pub use partition::{LOST_DIRECTORY, PartitionImage};
 pub use partition_list::PartitionList;
+pub(crate) use recovery::RELEASE_0_6_LEVEL;
 pub use recovery::{RecoveryWaits, Returned};
 pub use replay::ReplayError;
 pub(crate) use schema_store::marks_schema_store;

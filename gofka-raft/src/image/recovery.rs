@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use gofka_core::config::{ConfigLayers, broker_setting};
+use gofka_core::error::{ApiError, ErrorCode};
 use gofka_core::ids::{NodeId, PartitionIndex};
 
 use super::{BrokerImage, MetadataImage, PartitionImage, TopicImage};
@@ -15,7 +16,7 @@ const LIMITED_WAITS_LEVEL: i16 = 2;
 /// From this level on, a broker responds to [`crate::PeerApi::Symptoms`], `ReturnLeaders` and
 /// `Drain`, knows `TrustPolicy::enforces_acls`, accepts batches in pieces, and serves ordered
 /// queues.
-const HANDOVERS_LEVEL: i16 = 3;
+pub(crate) const RELEASE_0_6_LEVEL: i16 = 3;
 
 impl BrokerImage {
     /// Whether it sends and receives records in pieces, in replication streams and in fetches.
@@ -24,7 +25,7 @@ impl BrokerImage {
     }
 
     pub(crate) fn coordinates_handovers(&self) -> bool {
-        self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= HANDOVERS_LEVEL)
+        self.features.get(RECOVERY_FEATURE).is_some_and(|range| range.1 >= RELEASE_0_6_LEVEL)
     }
 }
 
@@ -42,14 +43,20 @@ impl MetadataImage {
         self.compares_logs() && all.all(|range| range.is_some_and(supports))
     }
 
-    /// Whether all brokers run a release that has `gofka acl enforce`.
-    pub fn can_enforce_acls(&self) -> bool {
-        self.brokers.values().all(|broker| broker.coordinates_handovers())
+    /// A broker whose release lacks `gofka acl enforce`, ordered queues,
+    /// `retention.wait.for.queues` and job options.
+    pub fn broker_before_0_6(&self) -> Option<NodeId> {
+        self.brokers.values().find(|broker| !broker.coordinates_handovers()).map(|broker| broker.id)
     }
 
-    /// A broker whose release lacks ordered queues, `retention.wait.for.queues` and job options.
-    pub fn broker_without_queues(&self) -> Option<NodeId> {
-        self.brokers.values().find(|broker| !broker.coordinates_handovers()).map(|broker| broker.id)
+    /// Refuses `gofka acl enforce` while a broker would ignore it.
+    pub fn check_acl_enforcement(&self) -> Result<(), ApiError> {
+        let Some(broker) = self.broker_before_0_6() else { return Ok(()) };
+        let why = format!(
+            "broker {broker} runs an earlier release, which would not enforce the ACLs; upgrade \
+             it first"
+        );
+        Err(ApiError::new(ErrorCode::PolicyViolation, why))
     }
 
     /// All partitions without a leader.

@@ -15,7 +15,7 @@ const WAIT: &str = topic_setting::RETENTION_WAIT_FOR_QUEUES.name();
 pub(super) fn check(image: &MetadataImage, wanted: &ConfigMap) -> Result<(), ApiError> {
     let name = [ORDER, WAIT].into_iter().find(|name| wanted.contains_key(*name));
 
-    match name.zip(image.broker_without_queues()) {
+    match name.zip(image.broker_before_0_6()) {
         Some((name, broker)) => Err(invalid_config(format!(
             "broker {broker} runs a release without {name}. Upgrade all nodes first"
         ))),

@@ -149,7 +149,7 @@ pub(super) fn status(context: &RequestContext) -> AccessStatus {
     AccessStatus {
         enforces_acls: image.trust.policy.enforces_acls,
         has_authorizer: broker.config.authorizer.is_some(),
-        has_older_brokers: !image.can_enforce_acls(),
+        has_older_brokers: image.broker_before_0_6().is_some(),
         unrestricted: unrestricted(broker, &image, &policy),
         super_users: policy.authorizer.iter().flat_map(|rules| rules.super_users.clone()).collect(),
         routes,

@@ -147,8 +147,9 @@ async fn enforce_acls(broker: &Broker, is_on: bool) -> Result<(), ApiError> {
          on all brokers"
     } else if !policy.has_tls_listener {
         "the cluster has no ACLs yet; create its first user with gofka user add NAME --admin"
-    } else if is_on && !image.can_enforce_acls() {
-        "a broker runs an earlier release, which would not enforce the ACLs; upgrade it first"
+    } else if is_on && let Err(refusal) = image.check_acl_enforcement() {
+        // A controller of that release could not read the request.
+        return Err(refusal);
     } else {
         return broker.controller.change_trust(TrustChange::EnforceAcls(is_on)).await;
     };

@@ -20,7 +20,7 @@ pub(super) fn encode(client: &Client, group: &str, options: &JobOptions) -> Resu
         return Ok(Raw(None));
     }
 
-    if let Some(node) = client.image().broker_without_queues() {
+    if let Some(node) = client.image().broker_before_0_6() {
         let why = format!(
             "broker {node} runs a release without delay, lock and reason. Upgrade all nodes first"
         );
