@@ -18,10 +18,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
-const IF_DAMAGED: &str = "First check that the right disk is mounted for every directory, because \
-    a start without the disks creates a new cluster. Only if meta.properties is damaged, restore \
-    that file from a backup, or write it with the lines version=1, node.id=ID and cluster.id=ID. \
-    Both IDs are in __cluster_metadata-0/quorum-state";
+const CHECK_MOUNTS: &str = "Check that the right disk is mounted for every directory, because a \
+    start without the disks creates a new cluster";
+const RESTORE_META: &str = "restore that file from a backup, or write it with the lines \
+    version=1, node.id=ID and cluster.id=ID. Both IDs are in __cluster_metadata-0/quorum-state";
 
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot
@@ -132,12 +132,12 @@ fn look(dir: &Path, options: &DirOptions) -> Result<Option<MetaProperties>, Open
         return Ok(None);
     };
     let meta = MetaProperties::parse(&String::from_utf8_lossy(&bytes));
-    let meta = meta.map_err(|problem| foreign(format!("{problem}. {IF_DAMAGED}")))?;
+    let meta = meta.map_err(|problem| foreign(format!("{problem}: {RESTORE_META}")))?;
     if meta.node_id != options.node_id {
         let (is, wanted) = (meta.node_id, options.node_id);
         let problem = format!(
             "belongs to node {is} according to its meta.properties, but this is node {wanted}. \
-             {IF_DAMAGED}"
+             {CHECK_MOUNTS}. Only if meta.properties is damaged, {RESTORE_META}"
         );
         return Err(foreign(problem));
     }
@@ -155,17 +155,50 @@ fn agree(
         let Some(meta) = meta else { continue };
         match &agreed {
             Some(cluster) if *cluster != meta.cluster_id => {
-                let is = &meta.cluster_id;
-                let problem = format!(
-                    "belongs to cluster {is} according to its meta.properties, not to cluster \
-                     {cluster}. {IF_DAMAGED}"
-                );
+                let problem = other_cluster(&meta.cluster_id, cluster, dirs, found);
                 return Err(OpenError::Foreign { dir: dir.clone(), problem });
             }
             _ => agreed = Some(meta.cluster_id.clone()),
         }
     }
     Ok(agreed.unwrap_or_else(|| meta::encode_id(meta::new_id())))
+}
+
+/// Why a directory with the cluster ID `own` is refused, and what to do.
+fn other_cluster(
+    own: &str,
+    expected: &str,
+    dirs: &[PathBuf],
+    found: &[Option<MetaProperties>],
+) -> String {
+    let has_expected = |meta: &Option<MetaProperties>| {
+        meta.as_ref().is_some_and(|meta| meta.cluster_id == expected)
+    };
+    let source = match found.iter().position(has_expected) {
+        Some(index) => dirs[index].display().to_string(),
+        None => "this node".to_owned(),
+    };
+
+    // With the other ID, the partitions of a disk from another cluster would be set aside.
+    let advice = if are_nearly_equal(own, expected) {
+        format!("The IDs are nearly equal, so a meta.properties is damaged: {RESTORE_META}")
+    } else {
+        format!("{CHECK_MOUNTS}. Do not change the ID, which would hide the directory's records")
+    };
+
+    format!(
+        "belongs to cluster {own} according to its meta.properties, but {source} belongs to \
+         cluster {expected}. {advice}"
+    )
+}
+
+/// Whether one ID is the other with a changed character, or with a missing or added end.
+fn are_nearly_equal(one: &str, other: &str) -> bool {
+    let is_same = |(one, other): &(char, char)| one == other;
+    let prefix = one.chars().zip(other.chars()).take_while(is_same).count();
+    let suffix = one.chars().rev().zip(other.chars().rev()).take_while(is_same).count();
+
+    prefix + suffix + 1 >= one.chars().count().min(other.chars().count())
 }
 
 /// Takes the locks that there are, so that one that is taken is met before any directory changes.

@@ -50,7 +50,7 @@ fn a_directory_of_another_node_cluster_or_release_is_refused_in_one_line() {
     let expected = "belongs to node 0 according to its meta.properties, but this is node 7";
     assert!(other_node.contains(expected), "{other_node}");
     let other = DirOptions { cluster_id: Some("other".into()), ..dir_options() };
-    assert!(refused(other).contains("not to cluster other"));
+    assert!(refused(other).contains("but this node belongs to cluster other"));
     let path = root.path().join("meta.properties");
     let newer = std::fs::read_to_string(&path).unwrap().replace("version=1", "version=9");
     std::fs::write(&path, newer).unwrap();
@@ -81,6 +81,27 @@ fn refusal(paths: &[PathBuf]) -> String {
     let line = LogDirs::open(paths, &dir_options()).unwrap_err().to_string();
     assert!(!line.contains('\n'), "{line}");
     line
+}
+
+#[test]
+fn only_a_damaged_cluster_id_may_be_rewritten() {
+    let root = tempfile::tempdir().unwrap();
+    let paths = [root.path().join("first"), root.path().join("second")];
+    let cluster = open_dirs(&paths[0]).cluster_id().to_owned();
+    let other = open_dirs(&paths[1]).cluster_id().to_owned();
+
+    let line = refusal(&paths);
+    assert!(line.contains(&format!("{} belongs to cluster {cluster}", paths[0].display())));
+    assert!(line.contains("disk is mounted") && !line.contains("restore"), "{line}");
+
+    let file = paths[1].join("meta.properties");
+    let text = std::fs::read_to_string(&file).unwrap();
+    for damaged in [&format!("?{}", &cluster[1..]), &cluster[1..], &cluster[..9]] {
+        std::fs::write(&file, text.replace(&other, damaged)).unwrap();
+
+        let line = refusal(&paths);
+        assert!(line.contains("restore that file") && !line.contains("mounted"), "{line}");
+    }
 }
 
 #[test]
