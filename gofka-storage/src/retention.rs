@@ -238,8 +238,7 @@ fn is_known_newer(segment: &Segment, now: TimestampMs, limit_ms: u64) -> bool {
 /// Whether every record of a segment is older than `limit_ms`; without timestamps, whether its file
 /// is. A segment of unknown age is kept.
 fn is_older(segment: &Segment, now: TimestampMs, limit_ms: u64) -> bool {
-    let limit = i64::try_from(limit_ms).unwrap_or(i64::MAX);
-    let is_old = |time: TimestampMs| now.0.saturating_sub(time.0) > limit;
+    let is_old = |time: TimestampMs| time.age_ms(now) > limit_ms;
     let newest = match segment.largest() {
         Ok(Some((largest, _))) if largest >= TimestampMs(0) => {
             if is_old(largest) && !segment.modified().is_ok_and(is_old) {

@@ -7,7 +7,7 @@
 use gofka_config::ServerConfig;
 use gofka_core::config::broker_setting;
 use gofka_core::ids::{NodeId, PartitionIndex, TopicId, TopicPartition, Uuid};
-use gofka_core::topic_name::{self, CONSUMER_OFFSETS};
+use gofka_core::topic_name::CONSUMER_OFFSETS;
 use gofka_node::log;
 use gofka_raft::{Controller, MetadataImage, PartitionImage};
 use gofka_storage::{LogDirs, encode_id};
@@ -140,8 +140,7 @@ fn refusal(
     };
 
     // A user knows their own topics better than the internal ones.
-    let example =
-        needed.iter().min_by_key(|replica| topic_name::is_internal(replica.name.topic.as_str()));
+    let example = needed.iter().min_by_key(|replica| replica.name.topic.as_str().starts_with('_'));
     let example = example.map(|replica| replica.name.to_string()).unwrap_or_default();
     let others = match needed.len() - 1 {
         0 => String::new(),
@@ -149,7 +148,8 @@ fn refusal(
     };
 
     let has_offsets = needed.iter().any(|replica| replica.name.topic.as_str() == CONSUMER_OFFSETS);
-    let offsets = if has_offsets { ", including the committed offsets of groups" } else { "" };
+    let offsets =
+        if has_offsets { ", including any offsets that groups have committed" } else { "" };
 
     let alternative = if needed.iter().any(|replica| replica.has_older_log) {
         "A disk that is mounted now has an older replica, which lacks the newest records. To use \

@@ -263,7 +263,8 @@ fn warn_if_deleted(wanted: OffsetSpec, starts: &Offsets) {
 
     let others = match later.count() {
         0 => String::new(),
-        count => format!(". Other partitions that begin after it: {count}"),
+        1 => ". The same holds for one more partition".to_owned(),
+        count => format!(". The same holds for {count} more partitions"),
     };
     say(&format!(
         "gofka: warning: offset {offset} of {topic}-{partition} has been deleted, so reading \
