@@ -46,7 +46,7 @@ enum Broker {
 
 /// The selections of the gate, in the order in which they start. Those that often wait come first,
 /// because they run beside the fault runs.
-pub(super) const GATE: [Selection; 17] = [
+pub(super) const GATE: [Selection; 19] = [
     OLD_DATA,
     SHIPPED_OPENSSL,
     MIXED_RELEASES,
@@ -56,6 +56,8 @@ pub(super) const GATE: [Selection; 17] = [
     KAFKAJS_CHAOS,
     CLIENTS,
     MIRROR,
+    TEST_BROKER,
+    WITH_KAFKA,
     KAFKA_TOOLS,
     KEYCLOAK,
     CONNECT,
@@ -106,7 +108,23 @@ const PYTHON_FRAMEWORKS: Selection =
 /// It runs for two hours.
 const SOAK: Selection =
     Selection { limit: LIMIT.saturating_mul(3), ..Selection::new("soak", &["clients soak::"]) };
-const MIRROR: Selection = Selection::new("mirror", &["clients mirror::from_"]);
+const MIRROR: Selection = Selection { slots: 2, ..Selection::new("mirror", &["clients mirror::"]) };
+const TEST_BROKER: Selection = Selection {
+    slots: 2,
+    ..Selection::new("test-broker", &["clients dev::the_java_client_", "clients dev::the_junit_"])
+};
+const WITH_KAFKA: Selection = Selection {
+    slots: 2,
+    ..Selection::new(
+        "with-kafka",
+        &[
+            "clients python_package::the_package_works_with_apache_kafka_",
+            "operations moving::",
+            "storage files::gofka_serves_",
+            "storage there_and_back::",
+        ],
+    )
+};
 const KAFKA_TOOLS: Selection =
     Selection::new("kafka-tools", &["operations command_line::kafka_tools::kafkas_own_"]);
 pub(crate) const SECURED: Selection = Selection {

@@ -45,12 +45,21 @@ const CI: &[&str] = &[
 /// The tests that only the gate or the search runs.
 const FULL: &[&str] = &[
     "clients dev::chaos_tells_bugs_from_their_fixes_with_twenty_",
+    "clients dev::the_java_client_",
+    "clients dev::the_junit_",
     "clients connect::",
     "clients frameworks::",
     "clients http::peers_",
+    "clients mirror::acls_",
     "clients mirror::from_",
+    "clients mirror::limits_",
+    "clients mirror::schema_ids_",
+    "clients mirror::the_readiness_",
+    "clients mirror::the_traps_",
+    "clients python_package::the_package_works_with_apache_kafka_",
     "clients python_package::the_wheel_works_with_the_oldest_",
     "clients rest::earlier_releases_",
+    "clients scenarios::older_kafka_clients_",
     "clients soak::",
     "clients streams_smoke::",
     "clients suites::",
@@ -58,12 +67,15 @@ const FULL: &[&str] = &[
     "cluster mixed_releases::",
     "cluster recovery_matrix::",
     "cluster rollback_matrix::",
+    "operations moving::",
     "operations packages::docker::",
     "operations packages::the_binary_needs_only_what_the_image_has",
     "security logins::",
+    "storage files::gofka_serves_",
     "storage other_stores::",
     "storage restore::copiers::an_offline_partition_",
     "storage restore::copiers::kafka_streams_",
+    "storage there_and_back::",
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
