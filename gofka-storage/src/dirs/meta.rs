@@ -27,14 +27,23 @@ impl MetaProperties {
         text
     }
 
+    /// The file `found` with this directory's id, unless it has a valid one. Other lines stay.
+    pub(super) fn add_directory_id(&self, found: &[u8]) -> Option<Vec<u8>> {
+        if directory_id(&String::from_utf8_lossy(found)).is_some() {
+            return None;
+        }
+
+        let mut text = format!("directory.id={}\n", encode_id(self.directory_id)).into_bytes();
+        let lines = found.split_inclusive(|byte| *byte == b'\n');
+        text.extend(lines.filter(|line| !line.trim_ascii().starts_with(b"directory.id")).flatten());
+        Some(text)
+    }
+
     /// Reads the file; the error says what is wrong with it, to follow the directory's name.
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let find = |key: &str| {
-            let lines = text.lines().filter(|line| !line.starts_with(marker::PREFIX));
-            let pairs = lines.filter_map(|line| line.split_once('='));
-            pairs.filter(|(k, _)| k.trim() == key).map(|(_, value)| value.trim()).next_back()
+        let need = |key: &str| {
+            property(text, key).ok_or_else(|| format!("has no {key} in meta.properties"))
         };
-        let need = |key: &str| find(key).ok_or_else(|| format!("has no {key} in meta.properties"));
         let version = need("version")?;
         if version != VERSION {
             return Err(format!(
@@ -48,9 +57,19 @@ impl MetaProperties {
         Ok(Self {
             cluster_id: need("cluster.id")?.to_owned(),
             node_id: NodeId(node_id),
-            directory_id: find("directory.id").and_then(decode_id).unwrap_or_else(new_id),
+            directory_id: directory_id(text).unwrap_or_else(new_id),
         })
     }
+}
+
+fn property<'a>(text: &'a str, key: &str) -> Option<&'a str> {
+    let lines = text.lines().filter(|line| !line.starts_with(marker::PREFIX));
+    let pairs = lines.filter_map(|line| line.split_once('='));
+    pairs.filter(|(name, _)| name.trim() == key).map(|(_, value)| value.trim()).next_back()
+}
+
+fn directory_id(text: &str) -> Option<Uuid> {
+    property(text, "directory.id").and_then(decode_id)
 }
 
 /// The text of `partition.metadata`.

@@ -20,8 +20,9 @@ use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 const CHECK_MOUNTS: &str = "Check that the right disk is mounted for every directory, because a \
     start without the disks creates a new cluster";
-const RESTORE_META: &str = "restore that file from a backup, or write it with the lines \
-    version=1, node.id=ID and cluster.id=ID. Both IDs are in __cluster_metadata-0/quorum-state";
+const RESTORE_META: &str = "restore that file from a backup, or correct its lines version=1, \
+    node.id=ID and cluster.id=ID, and keep its other lines. Both IDs are in \
+    __cluster_metadata-0/quorum-state";
 
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot
@@ -132,12 +133,13 @@ fn look(dir: &Path, options: &DirOptions) -> Result<Option<MetaProperties>, Open
         return Ok(None);
     };
     let meta = MetaProperties::parse(&String::from_utf8_lossy(&bytes));
-    let meta = meta.map_err(|problem| foreign(format!("{problem}: {RESTORE_META}")))?;
+    let advice = format!("{CHECK_MOUNTS}. Only if meta.properties is damaged, {RESTORE_META}");
+    let meta = meta.map_err(|problem| foreign(format!("{problem}. {advice}")))?;
     if meta.node_id != options.node_id {
         let (is, wanted) = (meta.node_id, options.node_id);
         let problem = format!(
             "belongs to node {is} according to its meta.properties, but this is node {wanted}. \
-             {CHECK_MOUNTS}. Only if meta.properties is damaged, {RESTORE_META}"
+             {advice}"
         );
         return Err(foreign(problem));
     }
@@ -183,7 +185,7 @@ fn other_cluster(
     let advice = if are_nearly_equal(own, expected) {
         format!("The IDs are nearly equal, so a meta.properties is damaged: {RESTORE_META}")
     } else {
-        format!("{CHECK_MOUNTS}. Do not change the ID, which would hide the directory's records")
+        format!("{CHECK_MOUNTS}. Changing the ID of another cluster's disk hides its records")
     };
 
     format!(
@@ -249,7 +251,11 @@ fn prepare(
         },
     };
     let file = path.join(names::META_PROPERTIES);
-    if disk::read_file(&file)?.is_none() {
+    if let Some(found) = disk::read_file(&file)? {
+        if let Some(text) = meta.add_directory_id(&found) {
+            disk.replace(&file, &text, true)?;
+        }
+    } else {
         // If it is missing later, the synced offsets are unknown.
         checkpoint::write_offsets(disk, &path.join(names::RECOVERY_POINTS), &[])?;
         disk.replace(&file, meta.to_text().as_bytes(), true)?;

@@ -84,6 +84,22 @@ fn refusal(paths: &[PathBuf]) -> String {
 }
 
 #[test]
+fn a_directory_without_a_valid_id_gets_one_that_lasts() {
+    let root = tempfile::tempdir().unwrap();
+    let cluster = open_dirs(root.path()).cluster_id().to_owned();
+    let file = root.path().join("meta.properties");
+    let id = || open_dirs(root.path()).describe()[0].id;
+
+    for line in ["", "directory.id=damaged\r\n"] {
+        std::fs::write(&file, format!("# mine\nversion=1\nnode.id=0\n{line}cluster.id={cluster}"))
+            .unwrap();
+
+        assert_eq!(id(), id());
+        assert!(std::fs::read_to_string(&file).unwrap().contains("# mine\n"));
+    }
+}
+
+#[test]
 fn only_a_damaged_cluster_id_may_be_rewritten() {
     let root = tempfile::tempdir().unwrap();
     let paths = [root.path().join("first"), root.path().join("second")];
