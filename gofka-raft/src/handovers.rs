@@ -16,10 +16,10 @@ use tokio::sync::{Notify, mpsc};
 
 use crate::drain_requests::{DrainRequest, DrainRequests};
 use crate::image::BrokerImage;
+use crate::network::QUESTION_TIMEOUT;
 use crate::network::peers::PeerApi;
 use crate::node::Node;
 use crate::raft::ANSWER_LIMIT;
-use crate::resignation::QUESTION_TIMEOUT;
 
 const SURVEY_PAUSE: Duration = Duration::from_millis(500);
 /// The position of [`Handovers::busy_for`] in a response, after the symptoms.

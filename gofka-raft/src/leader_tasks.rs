@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use gofka_core::config::{ConfigLayers, broker_setting};
 use gofka_core::ids::{NodeId, Offset};
 use gofka_core::leader_lease::BrokerLeases;
@@ -152,12 +153,16 @@ impl LeaderTasks {
             // This controller is cut off itself, and can decide nothing.
             return;
         }
-        for (broker, why) in self.lost(leases, Duration::ZERO) {
-            tracing::warn!(%broker, "fencing a broker because {why}");
-            if let Err(error) = self.proposer.request(FenceBroker { broker }).await {
-                tracing::warn!(%broker, %error, "failed to fence the broker");
-            }
-        }
+
+        // A broker may return while the fencing of another one is being committed.
+        let fences =
+            self.lost(leases, Duration::ZERO).into_iter().map(|(broker, why)| async move {
+                tracing::warn!(%broker, "fencing a broker because {why}");
+                if let Err(error) = self.proposer.request(FenceBroker { broker }).await {
+                    tracing::warn!(%broker, %error, "failed to fence the broker");
+                }
+            });
+        join_all(fences).await;
     }
 
     /// The unfenced brokers that count as lost if they stay silent for `time` from now.

@@ -19,13 +19,11 @@ use openraft::ServerState;
 
 use crate::network::handshakes::first_handshake;
 use crate::network::peers::PeerApi;
-use crate::network::{QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
+use crate::network::{QUESTION_TIMEOUT, QUICK_ROUND_TRIP, SLOW_ROUND_TRIP};
 use crate::node::Node;
 
 /// A network that is slow for less costs less than an election.
 const SLOW_FOR: Duration = Duration::from_secs(2);
-/// For a member's response, over a slow network and a new connection.
-pub(crate) const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// For the other voters to elect a leader.
 const SUCCESSION_TIMEOUT: Duration = Duration::from_secs(4);
 /// A voter that has taken no entries for this long cannot vote: its disk is full or hangs.
@@ -96,7 +94,8 @@ pub(crate) async fn should_resign(node: &Node) -> bool {
     false
 }
 
-/// Whether no majority of the voters, this member included, accepts a connection quickly.
+/// Whether a majority of the voters is slow both to accept a connection and to respond. A handshake
+/// also waits for DNS, and a response for the CPU.
 async fn has_slow_network(node: &Node) -> bool {
     let voters = node.voters();
     let handshakes = voters.iter().map(|id| async move {
@@ -107,7 +106,7 @@ async fn has_slow_network(node: &Node) -> bool {
     });
 
     let quick = future::join_all(handshakes).await.into_iter().filter(|is_quick| *is_quick);
-    quick.count() <= voters.len() / 2
+    quick.count() <= voters.len() / 2 && round_trip(node, None).await > SLOW_ROUND_TRIP
 }
 
 fn others_can_elect(node: &Node) -> bool {
@@ -129,7 +128,7 @@ async fn has_successor(node: &Node) -> bool {
 
 /// Whether this member can stand for election, and reaches a majority quickly without `leader`.
 pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
-    let is_quick = async || round_trip(node, leader).await <= QUICK_ROUND_TRIP;
+    let is_quick = async || round_trip(node, Some(leader)).await <= QUICK_ROUND_TRIP;
     let disk = node.log.disk_space();
     if !node.has_vote() || !disk.can_write() || disk.pending_io.wait() >= SUSPECT_WAIT {
         return false;
@@ -145,9 +144,9 @@ pub(crate) async fn can_lead(node: &Node, leader: NodeId) -> bool {
 
 /// The time until a majority of the voters, this member included, has responded to a greeting;
 /// the maximum if none does. Unlike raft's messages, greetings wait for no disk.
-async fn round_trip(node: &Node, without: NodeId) -> Duration {
+async fn round_trip(node: &Node, without: Option<NodeId>) -> Duration {
     let (voters, begun) = (node.voters(), node.now());
-    let greeted = voters.iter().filter(|id| **id != without).map(|id| async move {
+    let greeted = voters.iter().filter(|id| Some(**id) != without).map(|id| async move {
         let is_alive = *id == node.id || node.is_alive(*id, &node.member(*id)?).await;
         is_alive.then(|| node.now().since(begun))
     });

@@ -51,6 +51,8 @@ pub(crate) const SLOW_ROUND_TRIP: Duration = HEARTBEAT;
 pub(crate) const QUICK_ROUND_TRIP: Duration =
     Duration::from_millis(SLOW_ROUND_TRIP.as_millis() as u64 / 2);
 
+/// For a member's response, over a slow network and a new connection.
+pub(crate) const QUESTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit for a handshake with a member that may be down.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(300);
 

@@ -11,6 +11,9 @@ use crate::time::MonotonicMs;
 /// A broker that has been silent through more pauses is lost by any measure.
 const PAUSES_MAX: usize = 1_000;
 
+/// So much counts of the time before a late check, because all checks may be late.
+const COUNTED_MIN: Duration = Duration::from_millis(100);
+
 /// The last that a controller knows of another member of the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Contact {
@@ -49,9 +52,10 @@ impl BrokerLeases {
             return;
         }
 
+        let start = if has_majority { before.after(COUNTED_MIN) } else { before };
         match self.pauses.front_mut() {
-            Some(last) if last.end == before => last.end = now,
-            Some(_) | None => self.pauses.push_front(before..now),
+            Some(last) if last.end == start => last.end = now,
+            Some(_) | None => self.pauses.push_front(start..now),
         }
         self.pauses.truncate(PAUSES_MAX);
     }

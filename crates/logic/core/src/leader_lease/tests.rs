@@ -264,14 +264,12 @@ fn a_controller_that_pauses_again_and_again_still_finds_a_lost_broker() {
         leases.loss(BROKER, Some(Contact::Heard(at(heard))), Duration::ZERO, at(now)).is_some()
     };
 
-    // It runs for 300 ms of every 2 s.
-    for round in 0..8 {
-        let (stopped, resumed) = (round * 2_000 + 300, (round + 1) * 2_000);
-        leases.note_check(at(stopped), true);
-        leases.note_check(at(resumed), true);
+    for check in 1..20 {
+        let now = check * 2_000;
+        leases.note_check(at(now), true);
 
-        assert_eq!(is_lost(&leases, 0, resumed), round >= 5, "round {round}");
-        assert!(!is_lost(&leases, round * 2_000, resumed));
+        assert_eq!(is_lost(&leases, 0, now), check > 15, "check {check}");
+        assert!(!is_lost(&leases, now - 2_000, now));
     }
 }
 
