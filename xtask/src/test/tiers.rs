@@ -67,6 +67,7 @@ const FULL: &[&str] = &[
     "cluster mixed_releases::",
     "cluster recovery_matrix::",
     "cluster rollback_matrix::",
+    "operations command_line::kafka_tools::kafkas_own_",
     "operations moving::",
     "operations packages::docker::",
     "operations packages::the_binary_needs_only_what_the_image_has",
