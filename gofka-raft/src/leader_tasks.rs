@@ -99,14 +99,13 @@ impl LeaderTasks {
             let wait = match term {
                 Some(term) => {
                     let mut current = match leases.take().filter(|(of, _)| *of == term) {
-                        // Brokers that get no messages cannot respond.
-                        Some(_) if node.peers.is_resigning.load(Ordering::Relaxed) => {
-                            BrokerLeases::new(node.now(), None)
-                        }
                         Some((_, leases)) => leases,
                         None => BrokerLeases::new(self.begin_term(predecessor).await, predecessor),
                     };
-                    current.note_check(node.now(), node.hears_quorum());
+
+                    // A controller that is resigning sends nothing, so brokers cannot respond.
+                    let is_resigning = node.peers.is_resigning.load(Ordering::Relaxed);
+                    current.note_check(node.now(), node.hears_quorum() && !is_resigning);
                     self.fence_lost(&current).await;
 
                     growth_due.notify_one();
