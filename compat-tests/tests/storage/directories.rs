@@ -276,6 +276,34 @@ fn a_disk_with_sole_replicas_must_be_mounted_or_given_up() {
 }
 
 #[test]
+fn the_advice_for_a_deleted_meta_properties_keeps_the_records() {
+    let mut broker = Broker::start(Kind::Gofka, &[]);
+    produce(&broker, "orders");
+    broker.stop();
+
+    let dir = broker.data_dir();
+    let file = dir.join("meta.properties");
+    let original = fs::read_to_string(&file).expect("a node's file");
+    let line = |key: &str| original.lines().find(|line| line.starts_with(key)).expect("a line");
+    let refusal = || line_of(gofka_command().args(flags(&[&dir])));
+
+    fs::remove_file(&file).expect("a node's file");
+    let advice = refusal();
+    assert!(advice.contains("the lines version=1, node.id=ID and cluster.id=ID"), "{advice}");
+    assert!(advice.contains("To give up the directory's records"), "{advice}");
+
+    let rewritten = format!("version=1\n{}\n{}\n", line("node.id="), line("cluster.id="));
+    fs::write(&file, rewritten).expect("a writable directory");
+    let advice = refusal();
+    assert!(advice.contains(&format!("the line {}.", line("directory.id="))), "{advice}");
+
+    let mut appended = fs::File::options().append(true).open(&file).expect("a node's file");
+    writeln!(appended, "{}", line("directory.id=")).expect("a writable file");
+    serves_again(&mut broker);
+    assert!(!broker.output().contains("log.dirs.lost"), "{}", broker.output());
+}
+
+#[test]
 fn a_directory_in_use_is_refused_before_another_one_is_created() {
     let broker = Broker::start(Kind::Gofka, &[]);
     let (dir, new) = (broker.data_dir(), broker.data_dir().with_extension("new"));

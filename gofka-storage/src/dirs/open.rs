@@ -20,8 +20,8 @@ use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 const CHECK_MOUNTS: &str = "Check that the right disk is mounted for every directory, because a \
     start without the disks creates a new cluster";
-const RESTORE_META: &str = "restore that file from a backup, or correct its lines version=1, \
-    node.id=ID and cluster.id=ID, and keep its other lines. Both IDs are in \
+pub(super) const RESTORE_META: &str = "restore that file from a backup, or give it the lines \
+    version=1, node.id=ID and cluster.id=ID, and keep any other lines. Both IDs are in \
     __cluster_metadata-0/quorum-state";
 
 impl LogDirs {

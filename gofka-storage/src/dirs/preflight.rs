@@ -6,6 +6,7 @@
 
 use super::inspect::read_topic_id;
 use super::meta::MetaProperties;
+use super::open::RESTORE_META;
 use super::parallel;
 use crate::error::OpenError;
 use crate::names::{self, DirKind};
@@ -129,7 +130,7 @@ fn check_entry(
     if !is_marked {
         return Err(format!(
             "contains {name} but no meta.properties, which identifies the node and cluster: \
-             restore that file, or move the contents out of the directory"
+             {RESTORE_META}. To give up the directory's records instead, move its contents elsewhere"
         ));
     }
     // Moving a directory here changes its own time, but not those of its files.

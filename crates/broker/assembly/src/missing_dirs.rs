@@ -152,10 +152,14 @@ fn refusal(
         if has_offsets { ", including any offsets that groups have committed" } else { "" };
 
     let alternative = if needed.iter().any(|replica| replica.has_older_log) {
-        "A disk that is mounted now has an older replica, which lacks the newest records. To use \
-         the older replica, and give up the newest records"
+        format!(
+            "Only if its meta.properties was damaged or rewritten, give that file the line \
+             directory.id={}. Otherwise the disk has an older replica, which lacks the newest \
+             records. To use the older replica, and give up the newest records",
+            gone.join(" or directory.id=")
+        )
     } else {
-        "To give up its records"
+        "To give up its records".to_owned()
     };
 
     RunError(format!(

@@ -129,8 +129,9 @@ fn tell_unguarded(image: &MetadataImage, config: &ServerConfig) {
     }
     if config.authorizer.is_none() && !policy.has_tls_listener && !image.acls.is_empty() {
         log::warn!(
-            "this node enforces only the Deny ACLs, so its clients have all other permissions: \
-             set authorizer.class.name and super.users to the same values as on the other nodes"
+            "this node has no authorizer, so it enforces only the Deny ACLs of gofka acl list, and \
+             its clients have all other permissions: set authorizer.class.name and super.users, \
+             to the same values on all nodes"
         );
     }
 }
