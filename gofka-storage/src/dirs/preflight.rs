@@ -130,7 +130,7 @@ fn check_entry(
     if !is_marked {
         return Err(format!(
             "contains {name} but no meta.properties, which identifies the node and cluster: \
-             {RESTORE_META}. To give up the directory's records instead, move its contents elsewhere"
+             {RESTORE_META}. To give up the directory's records instead, move its contents away"
         ));
     }
     // Moving a directory here changes its own time, but not those of its files.
