@@ -149,11 +149,15 @@ impl Block {
 
     /// Whether `next`, the block after this one, may be in the same response. A client skips the
     /// batches of an aborted producer until it sees the marker, or until the response ends. An
-    /// unclean election or a restore may have lost a marker that was not uploaded yet.
+    /// unclean election or a restore may have lost a marker that was not uploaded yet, and another
+    /// transaction's marker may have its offset now. So both blocks must list the same transactions
+    /// across their boundary.
     pub(crate) fn may_precede(&self, next: &Self) -> bool {
-        let end_of = |it: &AbortedRange| (it.producer_id, it.marker_offset);
-        let mut open = self.aborted.iter().filter(|it| it.marker_offset >= self.offsets.end);
-        open.all(|open| next.aborted.iter().any(|it| end_of(it) == end_of(open)))
+        let boundary = self.offsets.end;
+        let spans = |it: &&AbortedRange| it.first_offset < boundary && it.marker_offset >= boundary;
+
+        self.aborted.iter().filter(spans).all(|it| next.aborted.contains(it))
+            && next.aborted.iter().filter(spans).all(|it| self.aborted.contains(it))
     }
 
     /// The memory that it takes.
@@ -257,5 +261,48 @@ impl NewObject {
         });
         self.blocks.push(bytes);
         end
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A block in which one producer has aborted transactions with these first and marker offsets.
+    fn block(offsets: Range<i64>, aborted: &[(i64, i64)]) -> Block {
+        let range = |&(first, marker): &(i64, i64)| AbortedRange {
+            producer_id: ProducerId(7),
+            first_offset: Offset(first),
+            marker_offset: Offset(marker),
+        };
+
+        Block {
+            offsets: Offset(offsets.start)..Offset(offsets.end),
+            bytes: Bytes::new(),
+            aborted: aborted.iter().map(range).collect(),
+        }
+    }
+
+    #[test]
+    fn blocks_with_the_same_transactions_across_their_boundary_share_a_response() {
+        assert!(block(0..10, &[(2, 9)]).may_precede(&block(10..20, &[(10, 15)])));
+        assert!(block(0..10, &[(8, 15)]).may_precede(&block(10..20, &[(8, 15), (16, 18)])));
+    }
+
+    #[test]
+    fn a_lost_abort_marker_ends_the_response() {
+        for marker in [10, 15] {
+            assert!(!block(0..10, &[(8, marker)]).may_precede(&block(10..20, &[])));
+        }
+    }
+
+    #[test]
+    fn another_marker_at_the_offset_of_a_lost_one_ends_the_response() {
+        assert!(!block(0..10, &[(8, 15)]).may_precede(&block(10..20, &[(13, 15)])));
+    }
+
+    #[test]
+    fn an_abort_that_only_the_next_block_lists_ends_the_response() {
+        assert!(!block(0..10, &[]).may_precede(&block(10..20, &[(8, 15)])));
     }
 }
