@@ -73,7 +73,7 @@ impl Recover {
             return Err(Stop::from(why));
         }
 
-        user_messages::say(elections::REUSED_OFFSETS);
+        user_messages::say(elections::UNCLEAN_ELECTION_RISKS);
         confirm::data_loss(self.yes, &format!("Elect leaders for {}?", partitions(waiting.len())))?;
         let names: Vec<_> = waiting.iter().map(|one| (one.topic.clone(), one.partition)).collect();
         elections::elect(&mut client, Election::Unclean, &names)?;

@@ -109,7 +109,7 @@ impl Elect {
         if !self.dry_run && !possible.is_empty() {
             let question = "Elect leaders for these partitions, and lose the records that their \
                             available replicas lack?";
-            say(elections::REUSED_OFFSETS);
+            say(elections::UNCLEAN_ELECTION_RISKS);
             confirm::data_loss(self.yes, question)?;
             elections::elect(client, Election::Unclean, &possible)?;
         }
