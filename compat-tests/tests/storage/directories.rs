@@ -297,8 +297,9 @@ fn the_advice_for_a_deleted_meta_properties_keeps_the_records() {
     let advice = refusal();
     assert!(advice.contains(&format!("the line {}.", line("directory.id="))), "{advice}");
 
-    let mut appended = fs::File::options().append(true).open(&file).expect("a node's file");
-    writeln!(appended, "{}", line("directory.id=")).expect("a writable file");
+    let changed = fs::read_to_string(&file).expect("a node's file");
+    let invented = changed.lines().find(|line| line.starts_with("directory.id=")).expect("a line");
+    fs::write(&file, changed.replace(invented, line("directory.id="))).expect("a writable file");
     serves_again(&mut broker);
     assert!(!broker.output().contains("log.dirs.lost"), "{}", broker.output());
 }

@@ -7,6 +7,10 @@ use gofka_core::ids::{NodeId, TopicId, Uuid};
 use std::fmt::Write as _;
 
 const VERSION: &str = "1";
+/// The advice for a `meta.properties` that is damaged or missing.
+pub(super) const RESTORE_META: &str = "restore that file from a backup, or give it the lines \
+    version=1, node.id=ID and cluster.id=ID, and keep any other lines. Both IDs are in \
+    __cluster_metadata-0/quorum-state";
 
 /// Whose directory it is.
 #[derive(Clone, Debug, PartialEq, Eq)]

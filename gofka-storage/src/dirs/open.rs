@@ -2,7 +2,7 @@
 
 use super::broker_epoch::{Registration, UNREGISTERED};
 use super::lock::DirLock;
-use super::meta::{self, MetaProperties};
+use super::meta::{self, MetaProperties, RESTORE_META};
 use super::preflight::preflight;
 use super::{Dir, DirOptions, LogDirs, notes, summaries};
 use crate::checkpoint;
@@ -20,9 +20,6 @@ use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 
 const CHECK_MOUNTS: &str = "Check that the right disk is mounted for every directory, because a \
     start without the disks creates a new cluster";
-pub(super) const RESTORE_META: &str = "restore that file from a backup, or give it the lines \
-    version=1, node.id=ID and cluster.id=ID, and keep any other lines. Both IDs are in \
-    __cluster_metadata-0/quorum-state";
 
 impl LogDirs {
     /// Locks and checks the directories, creating those that are missing. A directory that cannot

@@ -5,8 +5,7 @@
 //! and handles them.
 
 use super::inspect::read_topic_id;
-use super::meta::MetaProperties;
-use super::open::RESTORE_META;
+use super::meta::{MetaProperties, RESTORE_META};
 use super::parallel;
 use crate::error::OpenError;
 use crate::names::{self, DirKind};

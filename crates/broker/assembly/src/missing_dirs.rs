@@ -153,9 +153,10 @@ fn refusal(
 
     let alternative = if needed.iter().any(|replica| replica.has_older_log) {
         format!(
-            "Only if its meta.properties was damaged or rewritten, give that file the line \
-             directory.id={}. Otherwise the disk has an older replica, which lacks the newest \
-             records. To use the older replica, and give up the newest records",
+            "Only if its meta.properties was damaged or rewritten, replace that file's \
+             directory.id with the line directory.id={}. Otherwise the disk has an older replica, \
+             which lacks the newest records. To use the older replica, and give up the newest \
+             records",
             gone.join(" or directory.id=")
         )
     } else {
