@@ -10,7 +10,7 @@ const VERSION: &str = "1";
 /// The advice for a `meta.properties` that is damaged or missing.
 pub(super) const RESTORE_META: &str = "restore that file from a backup, or give it the lines \
     version=1, node.id=ID and cluster.id=ID, and keep any other lines. Both IDs are in \
-    __cluster_metadata-0/quorum-state";
+    __cluster_metadata-0/quorum-state. If directory.id is lost too, the next start names it";
 
 /// Whose directory it is.
 #[derive(Clone, Debug, PartialEq, Eq)]

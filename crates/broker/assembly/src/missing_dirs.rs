@@ -79,7 +79,8 @@ pub(super) fn check(
     } else if gone.iter().all(|id| given_up.contains(id)) {
         log::error!(
             replicas = missing.len(),
-            "the node continues without the records of log.dirs.lost; you can remove that setting"
+            "the node continues without the directories of log.dirs.lost, and any records that \
+             only they had are lost; you can remove that setting"
         );
         dirs.note_lost_dir();
     } else {
