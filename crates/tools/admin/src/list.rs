@@ -25,6 +25,15 @@ fn time_as(ms: i64, format: fn(SystemTime) -> humantime::Rfc3339Timestamp) -> Va
     }
 }
 
+/// Formats a duration for a sentence, as in `7 days 3h`.
+pub fn duration(duration: Duration) -> String {
+    let mut text = humantime::format_duration(duration).to_string();
+    for unit in ["year", "month", "day"] {
+        text = text.replace(unit, &format!(" {unit}"));
+    }
+    text
+}
+
 /// The first `count` of `names`, and how many others there are.
 pub fn first_of(names: &[impl AsRef<str>], count: usize) -> String {
     let shown: Vec<&str> = names.iter().take(count).map(AsRef::as_ref).collect();
@@ -116,4 +125,14 @@ const VALUES: &[(&str, &str, &str)] = &[
 pub fn kafka_term(column: &str, value: &Value) -> Option<&'static str> {
     let found = VALUES.iter().find(|(name, text, _)| *name == column && value == text);
     found.map(|(_, _, term)| *term)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_that_is_a_word_is_set_apart() {
+        assert_eq!(duration(Duration::from_secs(7 * 86_400 + 60)), "7 days 1m");
+    }
 }

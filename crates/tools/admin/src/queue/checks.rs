@@ -13,7 +13,7 @@ use super::settings::{
     DEAD_LETTERS, ISOLATION, TAKES_DEAD_LETTERS, TopicRetention, WAITS_FOR, quoted,
 };
 use crate::groups::{shares, unread};
-use crate::{Result, clock, configs};
+use crate::{Result, clock, configs, list};
 
 /// The number of queues, and a warning for each finding.
 pub fn warnings(client: &mut Client) -> Result<(usize, Vec<String>)> {
@@ -102,7 +102,7 @@ fn held_back(
         format!(
             "queue {group} keeps topic {topic} beyond its retention.ms, with an unfinished job \
              that is {} old; see gofka queue list, and gofka queue jobs {name}",
-            humantime::format_duration(Duration::from_secs(age_ms as u64 / 1_000))
+            list::duration(Duration::from_secs(age_ms as u64 / 1_000))
         )
     }))
 }

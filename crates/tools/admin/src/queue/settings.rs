@@ -6,7 +6,7 @@ use gofka_core::share_job::DUE_HEADER;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use crate::groups::shares;
-use crate::{OffsetSpec, Result, configs, offsets};
+use crate::{OffsetSpec, Result, configs, list, offsets};
 
 pub const BACKOFF: &str = "share.retry.backoff.ms";
 pub const COPY: &str = "errors.deadletterqueue.copy.record.enable";
@@ -158,7 +158,7 @@ impl TopicRetention {
             risks.push(format!(
                 "topic {topic} deletes unfinished jobs of {group} after {}; to keep them, run \
                  gofka {command}",
-                humantime::format_duration(std::time::Duration::from_millis(ms as u64)),
+                list::duration(std::time::Duration::from_millis(ms as u64)),
             ));
         }
         if let Some(bytes) = self.bytes {

@@ -193,7 +193,7 @@ fn age(time: TimestampMs) -> Duration {
 }
 
 fn time_and_age(time: TimestampMs) -> String {
-    let (shown, age) = (list::time(time.0), humantime::format_duration(age(time)));
+    let (shown, age) = (list::time(time.0), list::duration(age(time)));
     format!("{}, {age} ago", shown.as_str().unwrap_or_default())
 }
 

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use gofka_admin::Result;
 use gofka_admin::storage::{Reports, job_request, try_request};
+use gofka_admin::{Result, list};
 use gofka_client::Connection;
 use gofka_wire::storage::{
     Check, CheckResult, DamagedObject, Job, JobState, Keeper, Partition, Request, Status, Verified,
@@ -268,6 +268,6 @@ fn check_backups(
 }
 
 /// In whole seconds from one second on.
-fn duration(ms: u64) -> humantime::FormattedDuration {
-    humantime::format_duration(Duration::from_millis(if ms < 1_000 { ms } else { ms - ms % 1_000 }))
+fn duration(ms: u64) -> String {
+    list::duration(Duration::from_millis(if ms < 1_000 { ms } else { ms - ms % 1_000 }))
 }

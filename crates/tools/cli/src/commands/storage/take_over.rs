@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use gofka_admin::storage::{NO_STORE, Reports};
-use gofka_admin::{List, Result, fail};
+use gofka_admin::{List, Result, fail, list};
 use gofka_client::blocking::Client;
 use gofka_wire::storage::{Job, Owners};
 
@@ -54,7 +54,7 @@ fn consequence(owners: &Owners) -> Option<String> {
         [one] => format!("the cluster {one:?}"),
         many => format!("each of the clusters {many:?}"),
     };
-    let retention = humantime::format_duration(Duration::from_millis(*retention_ms));
+    let retention = list::duration(Duration::from_millis(*retention_ms));
     Some(format!(
         "after a take-over, {losers} can no longer upload or delete the objects that this cluster \
          uses, and after remote.backup.retention.ms ({retention}) this cluster deletes what it \
