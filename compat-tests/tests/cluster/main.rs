@@ -32,3 +32,4 @@ mod slow_links;
 mod stale_names;
 mod streams;
 mod tiered_faults;
+mod unclean_election;

@@ -205,6 +205,7 @@ fn a_node_is_lost(nodes: &mut Nodes) {
     let done = nodes.run(&format!("{elect} --yes"));
     assert!(done.status.success() && done.complaint.contains("offsets of lost ones"), "{done:?}");
     assert!(done.complaint.contains("A transaction can lose some records"), "{done:?}");
+    assert!(done.complaint.contains("elected leaders for 1 partition"), "{done:?}");
     nodes.until("partition list fragile", &[2], "1");
     let said = nodes.error("partition elect fragile");
     assert!(said.contains("the preferred leader of fragile-0 is not in sync"), "{said}");

@@ -14,14 +14,6 @@ use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use crate::log_dirs::by_topic;
 use crate::{Error, Result, check, check_operation, first_errors};
 
-/// What to tell the user before an unclean election.
-pub const UNCLEAN_ELECTION_RISKS: &str = "if a node has started without its disks, mount them \
-    first. After the election, new records may get the offsets of lost ones, so check with \
-    `gofka group lag` that no group or queue is past a partition's end before producers write \
-    again. A damaged replica instead skips the offsets that it has lost, and `gofka doctor` then \
-    names them. A transaction can lose some records or its marker. The producer's next commit or \
-    abort then decides the remaining records";
-
 /// Kafka's `ElectionType`.
 #[derive(Clone, Copy, Debug)]
 pub enum Election {

@@ -26,6 +26,7 @@ mod record_format;
 mod registry_connection;
 mod settings_file;
 mod stop;
+mod unclean_election;
 
 use cluster_flags::{ClusterFlags, Subcommands};
 pub use command_line::{is_command, overview, program, run, unknown};

@@ -13,6 +13,7 @@ use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use serde_json::Value;
 
 use super::members::{self, Kind};
+use super::past_end::PastEnd;
 use super::shares::{self, COUNTS};
 use super::unread;
 use crate::{List, OffsetSpec, Result, check_operation, clock, offsets};
@@ -72,7 +73,8 @@ struct Reading<'a> {
     readers: BTreeMap<(String, i32), Vec<String>>,
 }
 
-/// How far `groups` are behind, by partition, and why the position of some is unknown.
+/// How far `groups` are behind, by partition, and a warning for each position that is unknown or
+/// past the end.
 pub fn lag<'a>(
     client: &mut Client,
     groups: impl IntoIterator<Item = &'a String>,
@@ -85,8 +87,12 @@ pub fn lag<'a>(
     let all = found.iter().flat_map(|it| it.position.offsets.keys().chain(it.readers.keys()));
     let topics = topics_of(&client.topics(None)?, all);
     let ends = ends(client, &topics)?;
+    let known_ends = known(&ends);
     let mut list = List::new(&[&COLUMNS[..], &SECONDS, &COUNTS].concat());
     for Reading { group, position, readers } in &found {
+        let past_ends = PastEnd::find(group, &position.offsets, &known_ends);
+        warnings.extend(past_ends.iter().map(PastEnd::warning));
+
         let behind = position.behind(client, &ends)?;
         let ages = if asked.in_seconds { ages(client, position, &behind)? } else { Offsets::new() };
         let mut counts = BTreeMap::new();
@@ -219,6 +225,34 @@ pub fn totals<'a>(
     Ok(lags)
 }
 
+/// The positions of `groups`, from [`super::names`], that are past `limits`, or else past the
+/// current end of their partition.
+pub fn past_ends(
+    client: &mut Client,
+    groups: &BTreeMap<String, (String, String)>,
+    limits: Option<Offsets>,
+) -> Result<Vec<PastEnd>> {
+    let mut positions = Vec::new();
+    for (group, (_, kind)) in groups {
+        let is_share = kind.eq_ignore_ascii_case("share");
+        positions.push((group, Position::of(client, group, is_share)?.offsets));
+    }
+
+    let limits = if let Some(limits) = limits {
+        limits
+    } else {
+        let partitions = positions.iter().flat_map(|(_, offsets)| offsets.keys());
+        let topics = topics_of(&client.topics(None)?, partitions);
+        known(&ends(client, &topics)?)
+    };
+
+    let mut found = Vec::new();
+    for (group, offsets) in &positions {
+        found.extend(PastEnd::find(group, offsets, &limits));
+    }
+    Ok(found)
+}
+
 /// The record counts of a share group by state, summed over its partitions.
 pub fn counts(client: &mut Client, group: &str) -> Result<[Value; 4]> {
     let starts = shares::starts(client, group)?;
@@ -241,6 +275,11 @@ fn ends(client: &mut Client, topics: &[MetadataResponseTopic]) -> Result<Ends> {
         topic.partitions.iter().map(|it| (name_of(topic).to_owned(), it.partition_index))
     });
     Ok(all.map(|partition| (partition.clone(), found.get(&partition).copied())).collect())
+}
+
+/// The ends of the partitions that have a leader.
+fn known(ends: &Ends) -> Offsets {
+    ends.iter().filter_map(|(partition, end)| Some((partition.clone(), (*end)?))).collect()
 }
 
 /// The age in seconds of the oldest unread record in each partition; 0 if there is none.

@@ -2,6 +2,7 @@
 
 pub mod lag;
 pub mod members;
+pub mod past_end;
 pub mod reset;
 pub mod shares;
 pub(crate) mod streams;

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use gofka_admin::cluster_status::{partitions, waiting_partitions};
-use gofka_admin::elections::{self, Election};
 use gofka_admin::{List, Result};
 use gofka_core::rollback_files::{ACCEPTED, WAITING};
 use gofka_core::tagged_fields::WaitingPartition;
@@ -16,7 +15,7 @@ use gofka_core::topic_name::CLUSTER_METADATA;
 use gofka_core::user_messages;
 use serde_json::Value;
 
-use crate::{ClusterFlags, Output, Stop, confirm, output};
+use crate::{ClusterFlags, Output, Stop, confirm, output, unclean_election};
 
 #[derive(Args, Debug)]
 pub(crate) struct Recover {
@@ -73,12 +72,8 @@ impl Recover {
             return Err(Stop::from(why));
         }
 
-        user_messages::say(elections::UNCLEAN_ELECTION_RISKS);
-        confirm::data_loss(self.yes, &format!("Elect leaders for {}?", partitions(waiting.len())))?;
         let names: Vec<_> = waiting.iter().map(|one| (one.topic.clone(), one.partition)).collect();
-        elections::elect(&mut client, Election::Unclean, &names)?;
-        user_messages::say(&format!("elected leaders for {}", partitions(waiting.len())));
-        Ok(())
+        unclean_election::run(&mut client, &names, self.yes)
     }
 }
 

@@ -8,6 +8,7 @@ mod access;
 mod addresses;
 mod balance;
 mod findings;
+mod group_offsets;
 mod half_dead;
 mod lost_records;
 mod mirrors;
@@ -87,11 +88,14 @@ impl DoctorArgs {
         let mut addresses = Addresses::connect(&self.cluster, &mut client, &mut findings)?;
 
         let mut stores = Reports::default();
+        let mut all_respond = true;
         for id in progress::over("nodes", ids) {
-            if let Err(why) =
-                check_node(&mut client, id, &mut addresses, &mut stores, &mut findings)
-            {
-                findings.wrong(format!("node {id}: answers"), why);
+            match check_node(&mut client, id, &mut addresses, &mut stores, &mut findings) {
+                Ok(responds) => all_respond &= responds,
+                Err(why) => {
+                    findings.wrong(format!("node {id}: answers"), why);
+                    all_respond = false;
+                }
             }
         }
 
@@ -107,6 +111,7 @@ impl DoctorArgs {
         storage::check_cluster(&stores, &mut findings);
         mirrors::check(client.any(), &mut findings);
         check_queues(&mut client, &mut findings);
+        group_offsets::check(&mut client, all_respond, &mut findings);
         self.output.print(&findings.list)?;
         match findings.wrong {
             0 => Ok(()),
@@ -125,14 +130,14 @@ fn check_queues(client: &mut Client, findings: &mut Findings) {
     }
 }
 
-/// Checks the node's advertised address and its health.
+/// Checks the node's advertised address and its health. Returns whether the node responds there.
 fn check_node(
     client: &mut Client,
     id: i32,
     addresses: &mut Addresses,
     stores: &mut Reports,
     findings: &mut Findings,
-) -> Result<()> {
+) -> Result<bool> {
     let cluster = cluster_id(client.any())?;
     let address = client.address(id).unwrap_or_default().to_owned();
     let check = format!("node {id}: address");
@@ -141,13 +146,13 @@ fn check_node(
     let connection = match wait(client.advertised(id)) {
         Ok(connection) => connection,
         Err(why) if is_reachable => return Err(why.into()),
-        Err(_) => return Ok(()),
+        Err(_) => return Ok(false),
     };
     if cluster_id(connection)? != cluster {
         let detail =
             format!("the node advertises {address}, but that address belongs to another cluster");
         findings.wrong(check, detail);
-        return Ok(());
+        return Ok(false);
     }
     let version = 4;
     let mut request = node_facts::request();
@@ -162,7 +167,7 @@ fn check_node(
         let detail =
             format!("the node advertises {address}, but that address belongs to node {other}");
         findings.wrong(check, detail);
-        return Ok(());
+        return Ok(false);
     }
     if is_reachable {
         findings.ok(check, format!("{address} responds"));
@@ -175,7 +180,7 @@ fn check_node(
     } else if response.error_code != 0 {
         access::check_node(id, connection, findings);
     }
-    Ok(())
+    Ok(true)
 }
 
 fn cluster_id(connection: &mut Connection) -> Result<Option<StrBytes>> {

@@ -37,8 +37,10 @@ pub(super) fn wait(
 
 /// The lag of `groups`, and why one of them has not caught up.
 fn attempt(client: &mut Client, groups: &[String], query: Query) -> Result<(List, Option<String>)> {
-    let (list, _) = lag::lag(client, groups, query)?;
-    let mut obstacle = groups.iter().find_map(|group| behind(&list, group));
+    let (list, warnings) = lag::lag(client, groups, query)?;
+    let mut obstacle = warnings.into_iter().next();
+    obstacle = obstacle.or_else(|| groups.iter().find_map(|group| behind(&list, group)));
+
     for group in groups {
         if obstacle.is_none() {
             obstacle = lag::missing_from(client, group, &list)?;

@@ -204,7 +204,7 @@ fn all(client: &mut Client) -> Result<BTreeMap<String, (String, String)>> {
     names(client, progress::over("nodes", ids))
 }
 
-/// The lag of `groups`, after a warning for each one whose position is unknown.
+/// The lag of `groups`, after a warning for each position that is unknown or past the end.
 fn lag(client: &mut Client, groups: &[String], asked: Query) -> Result<List> {
     let (list, warnings) = lag::lag(client, progress::over("groups", groups), asked)?;
     for warning in &warnings {

@@ -8,7 +8,7 @@ use gofka_client::PartitionName;
 use gofka_client::blocking::Client;
 
 use super::selection::{Partition, Selection};
-use crate::{Output, Stop, confirm, say};
+use crate::{Output, Stop, unclean_election};
 
 #[derive(Args, Debug)]
 pub(crate) struct Elect {
@@ -107,11 +107,7 @@ impl Elect {
         }
         print_if_any(&list, output)?;
         if !self.dry_run && !possible.is_empty() {
-            let question = "Elect leaders for these partitions, and lose the records that their \
-                            available replicas lack?";
-            say(elections::UNCLEAN_ELECTION_RISKS);
-            confirm::data_loss(self.yes, question)?;
-            elections::elect(client, Election::Unclean, &possible)?;
+            unclean_election::run(client, &possible, self.yes)?;
         }
         if impossible.is_empty() {
             return Ok(());

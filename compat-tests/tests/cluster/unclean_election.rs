@@ -1,0 +1,75 @@
+//! After an unclean election, the commands name the groups that would skip new records.
+
+use compat_tests::cluster::outage::Nodes;
+use compat_tests::shell::{self, diagnosis};
+
+const GROUPS: [&str; 2] = ["mailers", "readers"];
+
+fn output(nodes: &Nodes, line: &str) -> String {
+    let done = nodes.command(line);
+    assert!(done.status.success(), "{line}: {done:?}");
+    done.out
+}
+
+fn produce(nodes: &Nodes, count: usize) {
+    let line = format!("produce jobs -b {}", nodes.all[0].bootstrap());
+    let done = shell::run(&line, &"job\n".repeat(count));
+    assert!(done.status.success(), "{done:?}");
+}
+
+/// Node 2 has 10 records of `jobs-0`, and node 1 is lost with 20. The queue `mailers` and the group
+/// `readers` are at offset 20, and the group `slow` is at offset 10.
+fn lose_ten_records() -> Nodes {
+    let mut nodes = Nodes::prepare(0, 3, &[]).form();
+    output(&nodes, "topic create jobs -p 1 -r 2 -c min.insync.replicas=1");
+    output(&nodes, "partition move jobs --replicas 1,2 --wait");
+    output(&nodes, "queue create mailers jobs");
+    produce(&nodes, 10);
+    output(&nodes, "group reset slow --topic jobs --to end");
+    output(&nodes, "cluster wait");
+
+    nodes.all[2].stop();
+    produce(&nodes, 10);
+    for group in GROUPS {
+        output(&nodes, &format!("group reset {group} --topic jobs --to end"));
+    }
+
+    // Node 0 keeps the offsets of the groups.
+    nodes.all[1].kill();
+    nodes.start(&[2]);
+    nodes.until_brokers_are_known();
+    nodes.until("the partition waits", || {
+        nodes.command("cluster recover --topic jobs").out.contains("records from offset 10 on")
+    });
+    nodes
+}
+
+#[test]
+fn groups_past_the_end_are_named_and_the_advice_delivers_all_new_records() {
+    let nodes = lose_ten_records();
+    let warning = |group: &str| format!("group {group} is at offset 20 of jobs-0, past its end");
+
+    let recovered = nodes.command("cluster recover --topic jobs --yes");
+    assert!(recovered.status.success(), "{recovered:?}");
+    let found = diagnosis(nodes.all[0].address());
+    let lag = nodes.command("group lag");
+    for text in [&recovered.complaint, &found, &lag.complaint] {
+        assert!(GROUPS.iter().all(|group| text.contains(&warning(group))), "{text}");
+        assert!(!text.contains("group slow"), "{text}");
+    }
+    let waited = nodes.command("group lag readers --wait 0s");
+    assert!(!waited.status.success() && waited.complaint.contains("past its end"), "{waited:?}");
+
+    produce(&nodes, 15);
+    for line in recovered.complaint.lines() {
+        if let Some((_, advice)) = line.split_once(", and run gofka ") {
+            output(&nodes, advice);
+        }
+    }
+
+    for group in GROUPS {
+        let lag = output(&nodes, &format!("group lag {group}"));
+        assert!(lag.starts_with(&format!("{group}\tjobs\t0\t10\t25\t15\t")), "{lag}");
+    }
+    assert!(!diagnosis(nodes.all[0].address()).contains("group offsets"));
+}
