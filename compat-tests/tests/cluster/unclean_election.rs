@@ -18,8 +18,9 @@ fn produce(nodes: &Nodes, count: usize) {
 }
 
 /// Node 2 has 10 records of `jobs-0`, and node 1 is lost with 20. The queue `mailers` and the group
-/// `readers` are at offset 20, and the group `slow` is at offset 10.
-fn lose_ten_records() -> Nodes {
+/// `readers` are at offset 20, and the group `slow` is at offset 10. Node 0 has their offsets, and
+/// is killed too if `is_outage`.
+fn lose_ten_records(is_outage: bool) -> Nodes {
     let mut nodes = Nodes::prepare(0, 3, &[]).form();
     output(&nodes, "topic create jobs -p 1 -r 2 -c min.insync.replicas=1");
     output(&nodes, "partition move jobs --replicas 1,2 --wait");
@@ -34,9 +35,13 @@ fn lose_ten_records() -> Nodes {
         output(&nodes, &format!("group reset {group} --topic jobs --to end"));
     }
 
-    // Node 0 keeps the offsets of the groups.
-    nodes.all[1].kill();
-    nodes.start(&[2]);
+    if is_outage {
+        nodes.kill_all();
+        nodes.start(&[0, 2]);
+    } else {
+        nodes.all[1].kill();
+        nodes.start(&[2]);
+    }
     nodes.until_brokers_are_known();
     nodes.until("the partition waits", || {
         nodes.command("cluster recover --topic jobs").out.contains("records from offset 10 on")
@@ -46,7 +51,7 @@ fn lose_ten_records() -> Nodes {
 
 #[test]
 fn groups_past_the_end_are_named_and_the_advice_delivers_all_new_records() {
-    let nodes = lose_ten_records();
+    let nodes = lose_ten_records(false);
     let warning = |group: &str| format!("group {group} is at offset 20 of jobs-0, past its end");
 
     let recovered = nodes.command("cluster recover --topic jobs --yes");
@@ -72,4 +77,21 @@ fn groups_past_the_end_are_named_and_the_advice_delivers_all_new_records() {
         assert!(lag.starts_with(&format!("{group}\tjobs\t0\t10\t25\t15\t")), "{lag}");
     }
     assert!(!diagnosis(nodes.all[0].address()).contains("group offsets"));
+}
+
+#[test]
+fn groups_without_a_coordinator_are_not_taken_for_checked() {
+    let nodes = lose_ten_records(true);
+    let cause = "__consumer_offsets has offline partitions";
+
+    let listed = nodes.command("group list");
+    assert!(listed.status.success() && listed.complaint.contains(cause), "{listed:?}");
+
+    let refused = nodes.command("cluster recover --topic jobs");
+    let advice = "Without --topic, gofka cluster recover";
+    assert!(refused.complaint.contains(cause) && refused.complaint.contains(advice), "{refused:?}");
+
+    let recovered = nodes.command("cluster recover --topic jobs --yes");
+    assert!(recovered.complaint.contains("not all groups were checked"), "{recovered:?}");
+    assert!(recovered.complaint.contains("jobs-0 from offset 10 on"), "{recovered:?}");
 }

@@ -11,20 +11,30 @@ use gofka_admin::groups::{self, lag};
 use gofka_admin::{OffsetSpec, Result, offsets};
 use gofka_client::blocking::Client;
 use gofka_client::{Offsets, PartitionName, name_of};
+use gofka_core::user_messages::short_list;
 
 use crate::{Stop, confirm, say};
 
 const RISKS: &str = "\
-This election loses the acknowledged records that the elected replica lacks.
-- If a node has started without its disks, mount them instead.
+This election loses the acknowledged records that the elected replica lacks. To lose nothing, start
+the missing node instead, with all its disks mounted.
+- A transaction can lose some records, or its outcome, so it may no longer be atomic.
 - New records can get the offsets of lost ones. A group or queue that has read the lost records then
-  skips as many new ones. This command names such groups after the election.
-- A transaction can lose some records, or its outcome. Its producer's next commit or abort then
-  decides the remaining records.";
+  skips as many new ones.";
+/// How many partitions a message names.
+const NAMES_MAX: usize = 20;
 
 pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Result<(), Stop> {
     let count = partitions(names.len());
+    let unlisted = groups::why_unlisted(client, names)?;
     say(RISKS);
+    match &unlisted {
+        None => say("After the election, this command names such groups."),
+        Some(why) => say(&format!(
+            "This command cannot name all such groups: {why}. Without --topic, gofka cluster \
+             recover elects leaders for those too, if they have an available replica."
+        )),
+    }
     confirm::data_loss(yes, &format!("Elect leaders for {count}, and accept that loss?"))?;
 
     // Producers write as soon as there is a leader, so the end offsets must be known before.
@@ -38,14 +48,31 @@ pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Re
     elections::elect(client, Election::Unclean, names)?;
     say(&format!("elected leaders for {count}"));
 
-    match groups_past_end(client, names, &ends) {
-        Ok(found) => found.iter().for_each(|group| say(&group.warning_at_loss())),
-        Err(why) => say(&format!(
-            "the offsets of groups were not checked: {why}. Run gofka doctor before producers \
-             write again"
-        )),
+    let unchecked = match groups_past_end(client, names, &ends) {
+        Ok(found) => {
+            found.iter().for_each(|group| say(&group.warning_at_loss()));
+            unlisted
+        }
+        Err(why) => Some(why.to_string()),
+    };
+    if let Some(why) = unchecked {
+        say(&unchecked_warning(&why, names, &ends));
     }
     Ok(())
+}
+
+fn unchecked_warning(why: &str, names: &[PartitionName], ends: &Offsets) -> String {
+    let mut losses = Vec::new();
+    for name @ (topic, index) in names {
+        let offset = ends.get(name).map(|end| format!(" from offset {end} on"));
+        losses.push(format!("{topic}-{index}{}", offset.unwrap_or_default()));
+    }
+
+    format!(
+        "not all groups were checked: {why}. Run gofka doctor before producers write again, or \
+         reset each group that has read lost records of {}",
+        short_list(losses, NAMES_MAX)
+    )
 }
 
 /// Apache Kafka reports no `earlier_ends`, so its current end offsets are used.

@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::{Client, wait};
-use gofka_client::{Target, group_id};
+use gofka_client::{PartitionName, Target, group_id, name_of};
+use gofka_core::topic_name::CONSUMER_OFFSETS;
 use kafka_protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse, ListGroupsRequest};
 use kafka_protocol::protocol::StrBytes;
 use serde_json::Value;
@@ -41,6 +42,23 @@ pub fn names(
         }));
     }
     Ok(found)
+}
+
+/// Why [`names`] can lack groups, even once the partitions `elected` have a leader. No broker
+/// lists the groups of an offline partition of `__consumer_offsets`.
+pub fn why_unlisted(client: &mut Client, elected: &[PartitionName]) -> Result<Option<String>> {
+    let topics = client.topics(None)?;
+    let Some(topic) = topics.iter().find(|topic| name_of(topic) == CONSUMER_OFFSETS) else {
+        return Ok(None);
+    };
+
+    let has_offline = topic.partitions.iter().any(|partition| {
+        let name = (CONSUMER_OFFSETS.to_owned(), partition.partition_index);
+        partition.leader_id.0 < 0 && !elected.contains(&name)
+    });
+    Ok(has_offline.then(|| {
+        format!("some groups may be unavailable, because {CONSUMER_OFFSETS} has offline partitions")
+    }))
 }
 
 /// A group for [`member_list`].

@@ -39,7 +39,7 @@ impl PastEnd {
     /// The warning at a later time. A reset to the current end would skip what was written since.
     pub fn warning(&self) -> String {
         let warning = self.warning_with("POSITION");
-        format!("{warning}, with the first lost offset or a time before the loss")
+        format!("{warning}, with a time before the loss, or the first lost offset")
     }
 
     fn warning_with(&self, target: &str) -> String {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use gofka_admin::groups::lag::{self, Query};
 use gofka_admin::groups::members::{self, Kind};
-use gofka_admin::groups::{Shown, delete, member_list, names, reset};
+use gofka_admin::groups::{Shown, delete, member_list, names, reset, why_unlisted};
 use gofka_admin::offset_spec::{OFFSET_SPECS, past_offset};
 use gofka_admin::{List, OffsetSpec, Result, fail};
 use gofka_client::blocking::Client;
@@ -200,6 +200,10 @@ impl Subcommands<Action> {
 }
 
 fn all(client: &mut Client) -> Result<BTreeMap<String, (String, String)>> {
+    if let Some(why) = why_unlisted(client, &[])? {
+        progress::say(&format!("{why}; see gofka cluster status"));
+    }
+
     let ids = client.ids()?;
     names(client, progress::over("nodes", ids))
 }
