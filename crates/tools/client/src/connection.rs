@@ -112,7 +112,7 @@ impl Connection {
         let Ok(response) = timeout(CONNECT_TIMEOUT, new.exchange(0, &request)).await else {
             return Err(Error::Handshake(format!(
                 "the broker at {address} accepts connections but does not respond yet; it may be \
-                 starting, or have reached max.connections. Its log has the cause"
+                 starting or hung, or have reached max.connections. Its log has the cause"
             )));
         };
         new.newest = response?.api_keys.iter().map(|api| (api.api_key, api.max_version)).collect();
