@@ -50,7 +50,9 @@ pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Re
 
     let unchecked = match groups_past_end(client, names, &ends) {
         Ok(found) => {
-            found.iter().for_each(|group| say(&group.warning_at_loss()));
+            for group in found {
+                say(&group.warning_at_loss());
+            }
             unlisted
         }
         Err(why) => Some(why.to_string()),
