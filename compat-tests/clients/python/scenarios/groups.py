@@ -36,7 +36,11 @@ def static_members(context):
     join = lambda instance: MemberProcess(
         client, group=group, topic=topic, session_ms=20_000, instance=instance
     )
-    stays, restarts = join("one"), join("two")
+    # The member that restarts must not lead. kafka-python joins again if a join ends between two
+    # polls, and a leader's join starts a rebalance.
+    stays = join("one")
+    wait_for_shares([stays], 6, "the first static member")
+    restarts = join("two")
     shares = wait_for_shares([stays, restarts], 6, "two static members")
     before, events = restarts.assignment, len(stays.assignments)
     if os.environ.get("COMPAT_GROUP_PROTOCOL") == "consumer":
