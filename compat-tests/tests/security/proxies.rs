@@ -73,7 +73,7 @@ fn a_login_for_only_the_rest_api_gets_a_warning() {
     let node = Node::start(&[("rest.access", "login"), ("registry.access", "login")]);
     let warning = "rest.access=login does not cover the console";
 
-    assert!(node.shell.broker.output().contains(warning));
+    assert!(eventually(HANG, || node.shell.broker.output().contains(warning)));
     assert!(doctor(&node).contains(warning));
 }
 
