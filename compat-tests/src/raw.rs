@@ -169,6 +169,13 @@ impl Client {
         self.fetch_many(topic, &[(partition, from)], max_bytes).remove(0).1
     }
 
+    /// Whether the broker serves a partition. As in Kafka, its metadata names it as the leader a
+    /// moment earlier.
+    pub fn leads(&mut self, topic: &str, partition: i32) -> bool {
+        let error = self.fetch(topic, partition, 0, 1).error;
+        ![UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER].contains(&error)
+    }
+
     /// ListOffsets (2) version 1: the first offset (`-2`), the end (`-1`), or that of a time.
     pub fn offset(&mut self, topic: &str, partition: i32, time: i64) -> i64 {
         let mut body = Body::default();

@@ -182,7 +182,7 @@ impl Nodes {
         }
     }
 
-    /// A client of the broker that leads a partition, once there is one.
+    /// A client of the broker that leads a partition, once that broker has opened its log.
     pub fn leader(&self, topic: &str, index: i32) -> Client {
         let mut leader = None;
         self.until("a partition has a leader", || {
@@ -190,10 +190,10 @@ impl Nodes {
                 let partitions = partitions_at(node, topic);
                 partitions.iter().any(|it| (it.index, it.leader) == (index, node.id() as i32))
             };
-            leader = self.brokers().find(leads).map(Broker::address);
-            leader.is_some()
+            leader = self.brokers().find(leads).map(|node| Client::connect(node.address()));
+            leader.as_mut().is_some_and(|client| client.leads(topic, index))
         });
-        Client::connect(leader.expect("it was found"))
+        leader.expect("it was found")
     }
 
     /// Asserts that clients read `records` records from each partition of `topic`, and that all

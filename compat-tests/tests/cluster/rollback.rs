@@ -339,6 +339,7 @@ fn a_leader_behind_a_rejecting_firewall_stops_acknowledging() {
     assert!(cluster.is_in_sync(TOPIC));
     let leader = cluster.leader(TOPIC).expect("a leader");
     let mut client = Client::connect(cluster.nodes[leader].address());
+    assert!(eventually(HANG, || client.leads(TOPIC, 0)), "{}", cluster.output());
     client.acks = 1;
     assert_eq!(client.send(TOPIC, 0, &[b"before"]).0, raw::NONE);
     cluster.network.as_ref().expect("hosts").reject(leader);
