@@ -208,6 +208,18 @@ class Container:
                 words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": PATH}
             )
         self.wait_until(lambda: (self.root / "run/started").exists())
+        self.wait_until(self.has_left_setup)
+
+    def has_left_setup(self):
+        """Docker runs no check or command before the entry point, which the health check reads."""
+        try:
+            command = Path(f"/proc/{self.first_process()}/cmdline").read_bytes()
+        except OSError:
+            command = b""
+        if self.process.poll() is not None:
+            return True
+        # The wrappers have the arguments of `env`, and a process has none during its `exec`.
+        return bool(self.first_process() and command) and b"env\0-i\0" not in command
 
     def output(self):
         return self.log.read_text(errors="replace")

@@ -10,9 +10,10 @@ set -euo pipefail
 
 # Whether a node runs here, or a start script is likely to start one.
 expects_node() {
-    node_process > /dev/null && return
     local command
+    # The command is read first, because the node can replace its start script at any moment.
     command=$(tr '\0' ' ' < /proc/1/cmdline)
+    node_process > /dev/null && return
     command=${command#*/entrypoint.sh }
     # A tools container may share the variables of the brokers.
     local idle='^([a-z/]*sh -c )?[a-z/]*(sleep [[:alnum:]]+|tail -[fF] /dev/null|cat|sh) $'
