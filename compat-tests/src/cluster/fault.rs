@@ -259,6 +259,20 @@ impl Fault {
         matches!(self, Self::Slow(_) | Self::DiskHangs(Role::Leader) | Self::LastInSyncLosesPower)
     }
 
+    /// Whether a node keeps a client waiting, while another node takes over its partitions.
+    pub(super) fn delays_responses(self) -> bool {
+        matches!(
+            self,
+            Self::Slow(_)
+                | Self::Halted(..)
+                | Self::CutOff(_)
+                | Self::Isolated(_)
+                | Self::Rejected(_)
+                | Self::DiskHangs(_)
+                | Self::SecondDiskHangs(_)
+        )
+    }
+
     /// Injects the fault and repairs it, while `load` writes.
     pub(super) fn inject(self, test_bed: &mut TestBed, load: &mut Load) -> Result<(), String> {
         let node = find(self.role(), test_bed)?;

@@ -137,8 +137,8 @@ fn inject_faults(test_bed: &mut TestBed, run: &Run) -> Result<(History, Option<L
     let mut seed = Seed::new(run.seed);
     let mut load = test_bed.load(0);
     all_is_well(test_bed, &mut load)?;
-    let slows = |fault: &Fault| matches!(fault, Fault::Slow(_));
-    let mut others = OTHERS.map(|other| test_bed.other(other, run.faults.iter().any(slows)));
+    let delays_responses = run.faults.iter().any(|fault| fault.delays_responses());
+    let mut others = OTHERS.map(|other| test_bed.other(other, delays_responses));
     for (load, (client, _)) in others.iter_mut().zip(OTHERS) {
         if !load.goes_on(ENOUGH) {
             return Err(format!("nothing is acknowledged to {client:?}"));

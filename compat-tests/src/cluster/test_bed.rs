@@ -172,11 +172,11 @@ impl TestBed {
     }
 
     /// Starts a client that is not franz-go, whose producer has this number.
-    pub(super) fn other(&self, (client, number): (Client, usize), slows_nodes: bool) -> Load {
+    pub(super) fn other(&self, (client, number): (Client, usize), delays_responses: bool) -> Load {
         let workload = Workload { rate: OTHERS_RATE, ..self.workload };
         let mut command = other_clients(client, &self.cluster.bootstrap(), number, &workload);
-        if slows_nodes && client == Client::Java {
-            // With more, it may repeat a batch that no broker remembers: docs/design/durability.md.
+        if delays_responses && client == Client::Java {
+            // With more, it may repeat a batch that no broker remembers: clients.md.
             command.args(["--in-flight", "1"]);
         }
         Load::start(&mut command, &self.trace(&format!("load-{number}")))

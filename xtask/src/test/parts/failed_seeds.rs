@@ -16,6 +16,7 @@ pub(super) const OF_BINARY: &[&str] = &[
     "faults cluster --rounds 1 --seed 3 --only 'auto controller slow'",
     "faults cluster --rounds 1 --seed 3 --only 'auto controller wiped'",
     "faults cluster --rounds 1 --seed 43 --only 'auto mix' --times 4",
+    "faults cluster --rounds 1 --seed 52464258 --only \"auto leader's disk hangs\"",
 ];
 
 /// These compile the broker's sources.
