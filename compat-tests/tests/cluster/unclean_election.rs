@@ -21,7 +21,7 @@ fn produce(nodes: &Nodes, count: usize) {
 /// `readers` are at offset 20, and the group `slow` is at offset 10. Node 0 has their offsets, and
 /// is killed too if `is_outage`.
 fn lose_ten_records(is_outage: bool) -> Nodes {
-    let mut nodes = Nodes::prepare(0, 3, &[]).form();
+    let mut nodes = Nodes::prepare(0, 3, &[("console.access", "all")]).form();
     output(&nodes, "topic create jobs -p 1 -r 2 -c min.insync.replicas=1");
     output(&nodes, "partition move jobs --replicas 1,2 --wait");
     output(&nodes, "queue create mailers jobs");
@@ -86,9 +86,13 @@ fn groups_without_a_coordinator_are_not_taken_for_checked() {
 
     let listed = nodes.command("group list");
     assert!(listed.status.success() && listed.complaint.contains(cause), "{listed:?}");
+    for route in ["group-list", "topic/groups?name=jobs"] {
+        let page = nodes.page(0, &format!("/console/api/{route}"));
+        assert!(page.contains(cause), "{route}: {page}");
+    }
 
     let refused = nodes.command("cluster recover --topic jobs");
-    let advice = "Without --topic, gofka cluster recover";
+    let advice = "run gofka cluster recover without --topic";
     assert!(refused.complaint.contains(cause) && refused.complaint.contains(advice), "{refused:?}");
 
     let recovered = nodes.command("cluster recover --topic jobs --yes");

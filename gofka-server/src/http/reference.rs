@@ -203,6 +203,11 @@ const ROUTES: &[(&[&str], &str, &str)] = &[
     ),
     (&["/console/api/groups"], "All groups, with the lag of the first 200.", CONSOLE),
     (
+        &["/console/api/group-list"],
+        "The same groups, and a warning if some may be missing.",
+        CONSOLE,
+    ),
+    (
         &["/console/api/group"],
         "The members, lag and recent rebalances of one group. Parameter: `name`.",
         CONSOLE,

@@ -31,19 +31,17 @@ pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Re
     match &unlisted {
         None => say("After the election, this command names such groups."),
         Some(why) => say(&format!(
-            "This command cannot name all such groups: {why}. Without --topic, gofka cluster \
-             recover elects leaders for those too, if they have an available replica."
+            "This command cannot name all such groups: {why}. To elect leaders for all offline \
+             partitions that have an available replica, run gofka cluster recover without --topic."
         )),
     }
     confirm::data_loss(yes, &format!("Elect leaders for {count}, and accept that loss?"))?;
 
     // Producers write as soon as there is a leader, so the end offsets must be known before.
-    let mut ends = Offsets::new();
-    for waiting in waiting_partitions(client)?.unwrap_or_default() {
-        if let Some(end) = waiting.end_offset {
-            ends.insert((waiting.topic, waiting.partition), end);
-        }
-    }
+    let (ends, unchecked) = match ends_of_waiting(client) {
+        Ok(ends) => (ends, unlisted),
+        Err(why) => (Offsets::new(), Some(why.to_string())),
+    };
 
     elections::elect(client, Election::Unclean, names)?;
     say(&format!("elected leaders for {count}"));
@@ -53,7 +51,7 @@ pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Re
             for group in found {
                 say(&group.warning_at_loss());
             }
-            unlisted
+            unchecked
         }
         Err(why) => Some(why.to_string()),
     };
@@ -61,6 +59,17 @@ pub(crate) fn run(client: &mut Client, names: &[PartitionName], yes: bool) -> Re
         say(&unchecked_warning(&why, names, &ends));
     }
     Ok(())
+}
+
+/// The end offsets of the replicas that an election would choose.
+fn ends_of_waiting(client: &mut Client) -> Result<Offsets> {
+    let mut ends = Offsets::new();
+    for waiting in waiting_partitions(client)?.unwrap_or_default() {
+        if let Some(end) = waiting.end_offset {
+            ends.insert((waiting.topic, waiting.partition), end);
+        }
+    }
+    Ok(ends)
 }
 
 fn unchecked_warning(why: &str, names: &[PartitionName], ends: &Offsets) -> String {
@@ -97,7 +106,8 @@ fn groups_past_end(
         *end = earlier_ends.get(partition).copied().unwrap_or(*end);
     }
 
+    // The caller has the listing's warning from before the election.
     let ids = client.ids()?;
-    let groups = groups::names(client, ids)?;
+    let groups = groups::names(client, ids)?.groups;
     lag::past_ends(client, &groups, Some(ends))
 }

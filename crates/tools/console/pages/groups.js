@@ -23,22 +23,29 @@ const groupTable = (page, rows) => table(page, 'group', {
   lag: ({ lag }) => number(lag),
 }, rows)
 
+const incomplete = (why) => notice('plain', `The list may be incomplete: ${why}.`)
+
 export const groups = (page) => ({
   title: 'Groups',
   actions: [filterField(page)],
-  ask: 'groups',
-  draw: (rows) => [rows.length === 0
-    ? emptyWithCommand('No groups yet', 'gofka consume greetings -g readers')
-    : groupTable(page, rows)],
+  ask: 'group-list',
+  draw: ({ groups: rows, warning: why }) => [
+    why !== null && incomplete(why),
+    rows.length === 0
+      ? why === null && emptyWithCommand('No groups yet', 'gofka consume greetings -g readers')
+      : groupTable(page, rows),
+  ],
 })
 
 export const groupsOfTopic = (page) => ({
   ...topicFrame(page),
   ask: `topic/groups?${new URLSearchParams({ name: page.path[1] })}`,
-  draw: ({ groups: rows, unchecked }) => [
-    unchecked > 0 &&
-      notice('plain', `The list may be incomplete: ${count(unchecked, 'group')} were not checked.`),
-    rows.length === 0 ? empty('No group reads this topic.') : groupTable(page, rows),
+  draw: ({ groups: rows, unchecked, warning: why }) => [
+    why !== null && incomplete(why),
+    unchecked > 0 && incomplete(`${count(unchecked, 'group')} were not checked`),
+    rows.length === 0
+      ? why === null && empty('No group reads this topic.')
+      : groupTable(page, rows),
   ],
 })
 

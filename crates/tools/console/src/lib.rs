@@ -88,6 +88,7 @@ pub fn router() -> Router {
         .route("/console/api/mirrors", get(async |it: Visit| it.query(cluster::mirrors).await))
         .route("/console/api/storage", get(async |it: Visit| it.query(cluster::storage).await))
         .route("/console/api/groups", get(async |it: Visit| it.query(groups::list).await))
+        .route("/console/api/group-list", get(async |it: Visit| it.query(groups::listing).await))
         .route("/console/api/users", get(async |it: Visit| it.query(users::list).await))
         .route("/console/api/acls", get(async |it: Visit| it.query(acls::list).await))
         .route("/console/api/topics", get(topic_list))

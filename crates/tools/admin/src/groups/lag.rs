@@ -15,7 +15,7 @@ use serde_json::Value;
 use super::members::{self, Kind};
 use super::past_end::PastEnd;
 use super::shares::{self, COUNTS};
-use super::unread;
+use super::{States, unread};
 use crate::{List, OffsetSpec, Result, check_operation, clock, offsets};
 
 /// Up to this lag, the remaining offsets may be only transaction markers.
@@ -214,8 +214,7 @@ pub fn totals<'a>(
         });
     }
     let partitions = positions.iter().flat_map(|(_, position)| position.offsets.keys());
-    let topics = topics_of(&client.topics(None)?, partitions);
-    let ends = ends(client, &topics)?;
+    let ends = ends_of(client, partitions)?;
     let mut lags = BTreeMap::new();
     for (group, position) in &positions {
         if !position.reported_lag.as_ref().unwrap_or(&position.offsets).is_empty() {
@@ -229,7 +228,7 @@ pub fn totals<'a>(
 /// current end of their partition.
 pub fn past_ends(
     client: &mut Client,
-    groups: &BTreeMap<String, (String, String)>,
+    groups: &States,
     limits: Option<Offsets>,
 ) -> Result<Vec<PastEnd>> {
     let mut positions = Vec::new();
@@ -242,8 +241,7 @@ pub fn past_ends(
         limits
     } else {
         let partitions = positions.iter().flat_map(|(_, offsets)| offsets.keys());
-        let topics = topics_of(&client.topics(None)?, partitions);
-        known(&ends(client, &topics)?)
+        known(&ends_of(client, partitions)?)
     };
 
     let mut found = Vec::new();
@@ -275,6 +273,15 @@ fn ends(client: &mut Client, topics: &[MetadataResponseTopic]) -> Result<Ends> {
         topic.partitions.iter().map(|it| (name_of(topic).to_owned(), it.partition_index))
     });
     Ok(all.map(|partition| (partition.clone(), found.get(&partition).copied())).collect())
+}
+
+/// The ends of all partitions of the topics that `partitions` belong to.
+fn ends_of<'a>(
+    client: &mut Client,
+    partitions: impl Iterator<Item = &'a (String, i32)>,
+) -> Result<Ends> {
+    let topics = topics_of(&client.topics(None)?, partitions);
+    ends(client, &topics)
 }
 
 /// The ends of the partitions that have a leader.

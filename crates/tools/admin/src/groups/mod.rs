@@ -23,12 +23,31 @@ use members::{Described, Kind, Member};
 use shares::COUNTS;
 use streams::TASKS;
 
-/// The state and type of every group that the brokers `ids` coordinate, by name.
-pub fn names(
-    client: &mut Client,
-    ids: impl IntoIterator<Item = i32>,
-) -> Result<BTreeMap<String, (String, String)>> {
-    let mut found = BTreeMap::new();
+/// The state and type of groups, by name.
+pub type States = BTreeMap<String, (String, String)>;
+
+/// The groups that the brokers have listed.
+pub struct Listing {
+    pub groups: States,
+    /// Why further groups may exist.
+    pub warning: Option<String>,
+}
+
+impl Listing {
+    /// For a caller whose result would be wrong if a group were missing.
+    pub fn complete(self) -> Result<States> {
+        match self.warning {
+            Some(warning) => Err(warning.into()),
+            None => Ok(self.groups),
+        }
+    }
+}
+
+/// Lists the groups that the brokers `ids` coordinate.
+pub fn names(client: &mut Client, ids: impl IntoIterator<Item = i32>) -> Result<Listing> {
+    let warning = why_unlisted(client, &[])?;
+
+    let mut found = States::new();
     for id in ids {
         // Each broker lists only the groups that it coordinates.
         let response =
@@ -41,7 +60,7 @@ pub fn names(
             (text(&group.group_id), (text(&group.group_state), text(&group.group_type)))
         }));
     }
-    Ok(found)
+    Ok(Listing { groups: found, warning })
 }
 
 /// Why [`names`] can lack groups, even once the partitions `elected` have a leader. No broker
@@ -57,7 +76,7 @@ pub fn why_unlisted(client: &mut Client, elected: &[PartitionName]) -> Result<Op
         partition.leader_id.0 < 0 && !elected.contains(&name)
     });
     Ok(has_offline.then(|| {
-        format!("some groups may be unavailable, because {CONSUMER_OFFSETS} has offline partitions")
+        format!("{CONSUMER_OFFSETS} has offline partitions, and no broker lists their groups")
     }))
 }
 

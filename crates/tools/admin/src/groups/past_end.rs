@@ -16,7 +16,8 @@ pub struct PastEnd {
 }
 
 impl PastEnd {
-    /// Compares `positions` with `ends`, which must have been read after them.
+    /// Compares `positions` with `ends`. If the partitions accept writes, the ends must have been
+    /// read after the positions.
     pub(super) fn find(group: &str, positions: &Offsets, ends: &Offsets) -> Vec<Self> {
         let mut found = Vec::new();
 

@@ -129,7 +129,7 @@ impl Queue {
 fn groups_with_settings(client: &mut Client) -> Result<BTreeSet<String>> {
     if !client.any().supports::<ListConfigResourcesRequest>(1) {
         let ids = client.ids()?;
-        let all = groups::names(client, ids)?.into_iter();
+        let all = groups::names(client, ids)?.complete()?.into_iter();
         let shared = all.filter(|(_, (_, kind))| kind.eq_ignore_ascii_case("share"));
         return Ok(shared.map(|(name, _)| name).collect());
     }

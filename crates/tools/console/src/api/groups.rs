@@ -2,7 +2,7 @@
 
 use gofka_admin::Result;
 use gofka_admin::groups::lag::{self, Position, Query};
-use gofka_admin::groups::{self, members, reset};
+use gofka_admin::groups::{self, Listing, members, reset};
 use gofka_client::Offsets;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -14,11 +14,16 @@ const LAGS_MAX: usize = 200;
 /// The maximum number of groups that are checked for offsets in one topic.
 const CHECKED_MAX: usize = 1_000;
 
-/// All groups, and the lag of the first [`LAGS_MAX`].
+/// The groups of [`listing`], for scripts that expect an array.
 pub(crate) fn list(settings: &ClientSettings) -> Result<Value> {
+    Ok(listing(settings)?["groups"].take())
+}
+
+/// All groups, the lag of the first [`LAGS_MAX`], and a warning if groups may be missing.
+pub(crate) fn listing(settings: &ClientSettings) -> Result<Value> {
     let mut client = settings.connect()?;
     let ids = client.ids()?;
-    let found = groups::names(&mut client, ids)?;
+    let Listing { groups: found, warning } = groups::names(&mut client, ids)?;
     let first = found.iter().take(LAGS_MAX);
     let first = first.map(|(group, (_, kind))| (group.as_str(), kind == "share"));
     let lags = lag::totals(&mut client, first)?;
@@ -26,7 +31,7 @@ pub(crate) fn list(settings: &ClientSettings) -> Result<Value> {
         let lag = lags.get(&group);
         json!({"group": group, "state": state, "type": kind, "lag": lag})
     });
-    Ok(rows.collect())
+    Ok(json!({"groups": rows.collect::<Value>(), "warning": warning}))
 }
 
 /// The groups that have offsets or assigned partitions in a topic, with their lag in that topic.
@@ -34,7 +39,7 @@ pub(crate) fn of_topic(settings: &ClientSettings, name: &str) -> Result<Value> {
     let mut client = settings.connect()?;
     one_topic(&mut client, name)?;
     let ids = client.ids()?;
-    let found = groups::names(&mut client, ids)?;
+    let Listing { groups: found, warning } = groups::names(&mut client, ids)?;
     let checked: Vec<String> = found.keys().take(CHECKED_MAX).cloned().collect();
     let asked = Query { are_named: false, in_seconds: false, with_counts: false };
     let lags = lag::lag(&mut client, &checked, asked)?.0.to_json();
@@ -45,7 +50,8 @@ pub(crate) fn of_topic(settings: &ClientSettings, name: &str) -> Result<Value> {
         let lag = rows.iter().filter_map(|row| row["lag"].as_i64()).reduce(i64::saturating_add);
         Some(json!({"group": group, "state": state, "type": kind, "lag": lag}))
     });
-    Ok(json!({"groups": groups.collect::<Value>(), "unchecked": found.len() - checked.len()}))
+    let unchecked = found.len() - checked.len();
+    Ok(json!({"groups": groups.collect::<Value>(), "unchecked": unchecked, "warning": warning}))
 }
 
 /// A group's members, its lag, and the reasons for its last rebalances.

@@ -18,12 +18,8 @@ pub(super) fn check(client: &mut Client, all_nodes_respond: bool, findings: &mut
 }
 
 fn compare_with_ends(client: &mut Client, findings: &mut Findings) -> Result<()> {
-    if let Some(why) = groups::why_unlisted(client, &[])? {
-        return Err(why.into());
-    }
-
     let ids = client.ids()?;
-    let groups = groups::names(client, ids)?;
+    let groups = groups::names(client, ids)?.complete()?;
     if groups.is_empty() {
         return Ok(());
     }

@@ -7,13 +7,12 @@ mod offsets_file;
 mod topology;
 pub(super) mod transfer;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use gofka_admin::groups::lag::{self, Query};
 use gofka_admin::groups::members::{self, Kind};
-use gofka_admin::groups::{Shown, delete, member_list, names, reset, why_unlisted};
+use gofka_admin::groups::{Shown, States, delete, member_list, names, reset};
 use gofka_admin::offset_spec::{OFFSET_SPECS, past_offset};
 use gofka_admin::{List, OffsetSpec, Result, fail};
 use gofka_client::blocking::Client;
@@ -199,13 +198,14 @@ impl Subcommands<Action> {
     }
 }
 
-fn all(client: &mut Client) -> Result<BTreeMap<String, (String, String)>> {
-    if let Some(why) = why_unlisted(client, &[])? {
-        progress::say(&format!("{why}; see gofka cluster status"));
-    }
-
+fn all(client: &mut Client) -> Result<States> {
     let ids = client.ids()?;
-    names(client, progress::over("nodes", ids))
+    let listing = names(client, progress::over("nodes", ids))?;
+
+    if let Some(warning) = listing.warning {
+        progress::say(&format!("{warning}; see gofka cluster status"));
+    }
+    Ok(listing.groups)
 }
 
 /// The lag of `groups`, after a warning for each position that is unknown or past the end.

@@ -146,7 +146,8 @@ fn announce(request: &TopicRestore, plan: &RestorePlan) {
 
 /// Those of the `restored` groups that have members, or may have some.
 fn running_groups(client: &mut Client, restored: &[String]) -> Option<String> {
-    let states = client.ids().ok().and_then(|ids| groups::names(client, ids).ok());
+    let listing = client.ids().ok().and_then(|ids| groups::names(client, ids).ok());
+    let states = listing.and_then(|listing| listing.complete().ok());
     let mut running = restored.to_vec();
     if let Some(states) = states {
         running.retain(|group| states.get(group).is_some_and(|(state, _)| state != "Empty"));
