@@ -85,8 +85,8 @@ fn groups_without_a_coordinator_are_not_taken_for_checked() {
     let cause = "__consumer_offsets has offline partitions";
 
     let listed = nodes.command("group list");
-    assert!(listed.status.success() && listed.complaint.contains(cause), "{listed:?}");
-    for route in ["group-list", "topic/groups?name=jobs"] {
+    assert!(!listed.status.success() && listed.complaint.contains(cause), "{listed:?}");
+    for route in ["groups", "group-list", "topic/groups?name=jobs"] {
         let page = nodes.page(0, &format!("/console/api/{route}"));
         assert!(page.contains(cause), "{route}: {page}");
     }
@@ -98,4 +98,28 @@ fn groups_without_a_coordinator_are_not_taken_for_checked() {
     let recovered = nodes.command("cluster recover --topic jobs --yes");
     assert!(recovered.complaint.contains("not all groups were checked"), "{recovered:?}");
     assert!(recovered.complaint.contains("jobs-0 from offset 10 on"), "{recovered:?}");
+}
+
+#[test]
+fn elections_for_one_topic_after_another_name_all_groups() {
+    let nodes = lose_ten_records(true);
+    let warning = |group: &str| format!("group {group} is at offset 20 of jobs-0, past its end");
+    let cause = "__share_group_state has offline partitions";
+
+    let offsets = nodes.command("cluster recover --topic __consumer_offsets --yes");
+    assert!(offsets.complaint.contains(cause), "{offsets:?}");
+    assert!(!offsets.complaint.contains("reset each group"), "{offsets:?}");
+
+    let lag = nodes.command("group lag");
+    assert!(lag.complaint.contains(cause) && lag.out.contains("readers"), "{lag:?}");
+    let page = nodes.page(0, "/console/api/groups");
+    assert_eq!(page.matches(r#""lag":null"#).count(), 3, "{page}");
+
+    // The queue sorts first, and has no coordinator.
+    let jobs = nodes.command("cluster recover --topic jobs --yes");
+    assert!(jobs.complaint.contains(&warning("readers")), "{jobs:?}");
+    assert!(jobs.complaint.contains("not all groups were checked"), "{jobs:?}");
+
+    let rest = nodes.command("cluster recover --yes");
+    assert!(GROUPS.iter().all(|group| rest.complaint.contains(&warning(group))), "{rest:?}");
 }

@@ -59,7 +59,7 @@ fn meaning(code: ErrorCode) -> Option<&'static str> {
         }
         code if code == ErrorCode::TransactionCoordinatorFenced || is_moving(code) => {
             "the leader, coordinator or controller is changing or is not available; try again in a \
-             moment"
+             moment, or look for offline partitions with gofka cluster status"
         }
         // A commit from outside the group gets the last three.
         ErrorCode::NonEmptyGroup

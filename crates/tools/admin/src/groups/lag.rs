@@ -8,15 +8,16 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::Client;
 use gofka_client::{Offsets, Target, group_id, name_of};
+use gofka_core::topic_name::SHARE_GROUP_STATE;
 use kafka_protocol::messages::OffsetFetchRequest;
 use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use serde_json::Value;
 
 use super::members::{self, Kind};
-use super::past_end::PastEnd;
+use super::past_end::{PastEnd, PastEnds};
 use super::shares::{self, COUNTS};
-use super::{States, unread};
-use crate::{List, OffsetSpec, Result, check_operation, clock, offsets};
+use super::{States, has_offline, unread};
+use crate::{List, OffsetSpec, Result, check_operation, clock, fail, offsets};
 
 /// Up to this lag, the remaining offsets may be only transaction markers.
 const UNCLEAR_MAX: i64 = 1_000;
@@ -42,6 +43,23 @@ impl Position {
             return Ok(Self { offsets: starts.offsets, reported_lag: Some(starts.lags) });
         }
         Ok(Self { offsets: committed(client, group)?, reported_lag: None })
+    }
+
+    /// Like [`Self::of`], for one of many groups. A broker waits 15 s for each share group whose
+    /// state is offline, so none is asked for if `skips_shares`.
+    fn of_listed(
+        client: &mut Client,
+        group: &str,
+        is_share: bool,
+        skips_shares: bool,
+    ) -> Result<Self> {
+        if is_share && skips_shares {
+            return fail!(
+                "the position of group {group} was not read, because {SHARE_GROUP_STATE} has \
+                 offline partitions"
+            );
+        }
+        Self::of(client, group, is_share)
     }
 
     /// For a share group whose state has no coordinator. Other groups are not affected by that.
@@ -80,9 +98,10 @@ pub fn lag<'a>(
     groups: impl IntoIterator<Item = &'a String>,
     asked: Query,
 ) -> Result<(List, Vec<String>)> {
+    let skips_shares = !asked.are_named && is_share_state_offline(&client.topics(None)?);
     let (mut found, mut warnings) = (Vec::new(), Vec::new());
     for group in groups {
-        found.push(reading(client, group, asked, &mut warnings)?);
+        found.push(reading(client, group, asked, skips_shares, &mut warnings)?);
     }
     let all = found.iter().flat_map(|it| it.position.offsets.keys().chain(it.readers.keys()));
     let topics = topics_of(&client.topics(None)?, all);
@@ -136,11 +155,12 @@ fn reading<'a>(
     client: &mut Client,
     group: &'a str,
     asked: Query,
+    skips_shares: bool,
     warnings: &mut Vec<String>,
 ) -> Result<Reading<'a>> {
     let found = members::find(client, group)?;
     let is_share = found.kind == Some(Kind::Share);
-    let position = match Position::of(client, group, is_share) {
+    let position = match Position::of_listed(client, group, is_share, skips_shares) {
         Err(why) if is_share && !asked.are_named => {
             warnings.push(why.message);
             Position::unknown_share()
@@ -201,22 +221,29 @@ pub fn missing_from(client: &mut Client, group: &str, listed: &List) -> Result<O
 }
 
 /// The total lag of each group, given as its name and whether it is a share group. Groups that have
-/// read nothing are omitted.
+/// read nothing, or that read an offline partition, are omitted.
 pub fn totals<'a>(
     client: &mut Client,
     groups: impl Iterator<Item = (&'a str, bool)>,
 ) -> Result<BTreeMap<String, i64>> {
+    let topics = client.topics(None)?;
+    let skips_shares = is_share_state_offline(&topics);
+
     let mut positions = Vec::new();
     for (group, is_share) in groups {
-        positions.push(match Position::of(client, group, is_share) {
+        positions.push(match Position::of_listed(client, group, is_share, skips_shares) {
             Err(_) if is_share => (group, Position::unknown_share()),
             position => (group, position?),
         });
     }
     let partitions = positions.iter().flat_map(|(_, position)| position.offsets.keys());
-    let ends = ends_of(client, partitions)?;
+    let ends = ends(client, &topics_of(&topics, partitions))?;
     let mut lags = BTreeMap::new();
     for (group, position) in &positions {
+        let is_offline = |partition| ends.get(partition) == Some(&None);
+        if position.offsets.keys().any(is_offline) {
+            continue;
+        }
         if !position.reported_lag.as_ref().unwrap_or(&position.offsets).is_empty() {
             lags.insert((*group).to_owned(), position.behind(client, &ends)?.values().sum());
         }
@@ -224,31 +251,30 @@ pub fn totals<'a>(
     Ok(lags)
 }
 
-/// The positions of `groups`, from [`super::names`], that are past `limits`, or else past the
-/// current end of their partition.
-pub fn past_ends(
-    client: &mut Client,
-    groups: &States,
-    limits: Option<Offsets>,
-) -> Result<Vec<PastEnd>> {
+/// The positions of `groups` that are past the end of their partition. `earlier_ends` take the
+/// place of the current ends. A group that cannot be read does not hide the others.
+pub fn past_ends(client: &mut Client, groups: &States, earlier_ends: Offsets) -> Result<PastEnds> {
+    let topics = client.topics(None)?;
+    let skips_shares = is_share_state_offline(&topics);
+    let mut result = PastEnds::default();
+
     let mut positions = Vec::new();
     for (group, (_, kind)) in groups {
         let is_share = kind.eq_ignore_ascii_case("share");
-        positions.push((group, Position::of(client, group, is_share)?.offsets));
+        match Position::of_listed(client, group, is_share, skips_shares) {
+            Ok(position) => positions.push((group, position.offsets)),
+            Err(why) => result.why_incomplete = result.why_incomplete.or(Some(why.message)),
+        }
     }
 
-    let limits = if let Some(limits) = limits {
-        limits
-    } else {
-        let partitions = positions.iter().flat_map(|(_, offsets)| offsets.keys());
-        known(&ends_of(client, partitions)?)
-    };
+    let partitions = positions.iter().flat_map(|(_, offsets)| offsets.keys());
+    let mut ends = known(&ends(client, &topics_of(&topics, partitions))?);
+    ends.extend(earlier_ends);
 
-    let mut found = Vec::new();
     for (group, offsets) in &positions {
-        found.extend(PastEnd::find(group, offsets, &limits));
+        result.found.extend(PastEnd::find(group, offsets, &ends));
     }
-    Ok(found)
+    Ok(result)
 }
 
 /// The record counts of a share group by state, summed over its partitions.
@@ -275,13 +301,8 @@ fn ends(client: &mut Client, topics: &[MetadataResponseTopic]) -> Result<Ends> {
     Ok(all.map(|partition| (partition.clone(), found.get(&partition).copied())).collect())
 }
 
-/// The ends of all partitions of the topics that `partitions` belong to.
-fn ends_of<'a>(
-    client: &mut Client,
-    partitions: impl Iterator<Item = &'a (String, i32)>,
-) -> Result<Ends> {
-    let topics = topics_of(&client.topics(None)?, partitions);
-    ends(client, &topics)
+fn is_share_state_offline(topics: &[MetadataResponseTopic]) -> bool {
+    has_offline(topics, SHARE_GROUP_STATE, &[])
 }
 
 /// The ends of the partitions that have a leader.

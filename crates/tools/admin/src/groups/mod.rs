@@ -14,6 +14,7 @@ use gofka_auth::authorizer::Operation;
 use gofka_client::blocking::{Client, wait};
 use gofka_client::{PartitionName, Target, group_id, name_of};
 use gofka_core::topic_name::CONSUMER_OFFSETS;
+use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
 use kafka_protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse, ListGroupsRequest};
 use kafka_protocol::protocol::StrBytes;
 use serde_json::Value;
@@ -45,7 +46,10 @@ impl Listing {
 
 /// Lists the groups that the brokers `ids` coordinate.
 pub fn names(client: &mut Client, ids: impl IntoIterator<Item = i32>) -> Result<Listing> {
-    let warning = why_unlisted(client, &[])?;
+    // No broker lists the groups of an offline partition.
+    let warning = has_offline(&client.topics(None)?, CONSUMER_OFFSETS, &[]).then(|| {
+        format!("some groups may be missing, because {CONSUMER_OFFSETS} has offline partitions")
+    });
 
     let mut found = States::new();
     for id in ids {
@@ -63,21 +67,18 @@ pub fn names(client: &mut Client, ids: impl IntoIterator<Item = i32>) -> Result<
     Ok(Listing { groups: found, warning })
 }
 
-/// Why [`names`] can lack groups, even once the partitions `elected` have a leader. No broker
-/// lists the groups of an offline partition of `__consumer_offsets`.
-pub fn why_unlisted(client: &mut Client, elected: &[PartitionName]) -> Result<Option<String>> {
-    let topics = client.topics(None)?;
-    let Some(topic) = topics.iter().find(|topic| name_of(topic) == CONSUMER_OFFSETS) else {
-        return Ok(None);
-    };
+/// Whether `topic` has partitions without a leader, other than those that will be `elected`.
+pub fn has_offline(
+    topics: &[MetadataResponseTopic],
+    topic: &str,
+    elected: &[PartitionName],
+) -> bool {
+    let found = topics.iter().filter(|found| name_of(found) == topic);
 
-    let has_offline = topic.partitions.iter().any(|partition| {
-        let name = (CONSUMER_OFFSETS.to_owned(), partition.partition_index);
+    found.flat_map(|found| &found.partitions).any(|partition| {
+        let name = (topic.to_owned(), partition.partition_index);
         partition.leader_id.0 < 0 && !elected.contains(&name)
-    });
-    Ok(has_offline.then(|| {
-        format!("{CONSUMER_OFFSETS} has offline partitions, and no broker lists their groups")
-    }))
+    })
 }
 
 /// A group for [`member_list`].

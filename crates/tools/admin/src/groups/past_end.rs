@@ -6,6 +6,14 @@ use gofka_client::{Offsets, PartitionName};
 
 use crate::queue::settings::quoted;
 
+/// The result of a check of many groups.
+#[derive(Debug, Default)]
+pub struct PastEnds {
+    pub found: Vec<PastEnd>,
+    /// The error of the first group that could not be checked.
+    pub why_incomplete: Option<String>,
+}
+
 /// A group's position in one partition.
 #[derive(Debug)]
 pub struct PastEnd {
@@ -30,6 +38,10 @@ impl PastEnd {
             }
         }
         found
+    }
+
+    pub fn partition(&self) -> &PartitionName {
+        &self.partition
     }
 
     /// The warning if the end is the first lost offset.

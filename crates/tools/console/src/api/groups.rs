@@ -14,9 +14,14 @@ const LAGS_MAX: usize = 200;
 /// The maximum number of groups that are checked for offsets in one topic.
 const CHECKED_MAX: usize = 1_000;
 
-/// The groups of [`listing`], for scripts that expect an array.
+/// The groups of [`listing`], for scripts that expect an array. Its warning becomes an error.
 pub(crate) fn list(settings: &ClientSettings) -> Result<Value> {
-    Ok(listing(settings)?["groups"].take())
+    let mut listing = listing(settings)?;
+
+    match listing["warning"].as_str() {
+        Some(warning) => Err(warning.to_owned().into()),
+        None => Ok(listing["groups"].take()),
+    }
 }
 
 /// All groups, the lag of the first [`LAGS_MAX`], and a warning if groups may be missing.

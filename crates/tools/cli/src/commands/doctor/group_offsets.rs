@@ -2,6 +2,7 @@
 
 use gofka_admin::Result;
 use gofka_admin::groups::{self, lag};
+use gofka_client::Offsets;
 use gofka_client::blocking::Client;
 
 use super::findings::Findings;
@@ -19,16 +20,15 @@ pub(super) fn check(client: &mut Client, all_nodes_respond: bool, findings: &mut
 
 fn compare_with_ends(client: &mut Client, findings: &mut Findings) -> Result<()> {
     let ids = client.ids()?;
-    let groups = groups::names(client, ids)?.complete()?;
-    if groups.is_empty() {
-        return Ok(());
-    }
+    let listing = groups::names(client, ids)?;
+    let past_ends = lag::past_ends(client, &listing.groups, Offsets::new())?;
 
-    let past_ends = lag::past_ends(client, &groups, None)?;
-    for past_end in &past_ends {
+    for past_end in &past_ends.found {
         findings.wrong(CHECK, past_end.warning());
     }
-    if past_ends.is_empty() {
+    if let Some(why) = listing.warning.or(past_ends.why_incomplete) {
+        findings.warn(CHECK, format!("not all groups were checked: {why}"));
+    } else if past_ends.found.is_empty() && !listing.groups.is_empty() {
         findings.ok(CHECK, "no group that this client can list is past the end of a partition");
     }
     Ok(())

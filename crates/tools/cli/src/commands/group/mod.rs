@@ -12,7 +12,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use gofka_admin::groups::lag::{self, Query};
 use gofka_admin::groups::members::{self, Kind};
-use gofka_admin::groups::{Shown, States, delete, member_list, names, reset};
+use gofka_admin::groups::{Listing, Shown, States, delete, member_list, names, reset};
 use gofka_admin::offset_spec::{OFFSET_SPECS, past_offset};
 use gofka_admin::{List, OffsetSpec, Result, fail};
 use gofka_client::blocking::Client;
@@ -159,8 +159,13 @@ fn position(text: &str) -> Result<OffsetSpec> {
 impl Subcommands<Action> {
     pub(crate) fn run(self) -> Result<(), Stop> {
         let mut client = self.cluster.access()?.connect()?;
+        let mut why_incomplete = None;
         let list = match self.action {
-            Action::List => list(&mut client)?,
+            Action::List => {
+                let listing = all(&mut client)?;
+                why_incomplete = listing.warning;
+                list(listing.groups)
+            }
             Action::Describe { groups } => return describe(&mut client, &groups, self.output),
             Action::Explain { group, partitions: false } => {
                 return explain::explain(&mut client, &group, self.output);
@@ -173,7 +178,9 @@ impl Subcommands<Action> {
                 let with_counts = are_named || self.output.is_table();
                 let asked = Query { are_named, in_seconds: seconds, with_counts };
                 if groups.is_empty() {
-                    groups = all(&mut client)?.into_keys().collect();
+                    let listing = all(&mut client)?;
+                    why_incomplete = listing.warning;
+                    groups = listing.groups.into_keys().collect();
                 }
                 match wait {
                     Some(timeout) => caught_up::wait(&mut client, &groups, asked, timeout)?,
@@ -194,18 +201,20 @@ impl Subcommands<Action> {
                 return Ok(delete(&mut client, progress::over("groups", &groups))?);
             }
         };
-        self.output.print_found(&list)
+
+        let Some(why) = why_incomplete else {
+            return self.output.print_found(&list);
+        };
+        if !list.is_empty() {
+            self.output.print(&list)?;
+        }
+        fail!("{why}; see gofka cluster status")
     }
 }
 
-fn all(client: &mut Client) -> Result<States> {
+fn all(client: &mut Client) -> Result<Listing> {
     let ids = client.ids()?;
-    let listing = names(client, progress::over("nodes", ids))?;
-
-    if let Some(warning) = listing.warning {
-        progress::say(&format!("{warning}; see gofka cluster status"));
-    }
-    Ok(listing.groups)
+    names(client, progress::over("nodes", ids))
 }
 
 /// The lag of `groups`, after a warning for each position that is unknown or past the end.
@@ -217,12 +226,12 @@ fn lag(client: &mut Client, groups: &[String], asked: Query) -> Result<List> {
     Ok(list)
 }
 
-fn list(client: &mut Client) -> Result<List> {
+fn list(groups: States) -> List {
     let mut list = List::new(&["group", "state", "type"]);
-    for (group, (state, kind)) in all(client)? {
+    for (group, (state, kind)) in groups {
         list.push([group.into(), state.into(), kind.into()]);
     }
-    Ok(list)
+    list
 }
 
 fn describe(client: &mut Client, groups: &[String], output: Output) -> Result<(), Stop> {
