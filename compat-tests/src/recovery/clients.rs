@@ -70,11 +70,11 @@ impl Probe {
         }
     }
 
-    /// The last errors that the clients have logged.
+    /// The last errors that the clients have logged, with room for a whole Java stack trace.
     pub(super) fn errors(&self) -> String {
         let text = fs::read_to_string(self.dir.path().join("errors")).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
-        format!("{}:\n{}\n", self.library, lines[lines.len().saturating_sub(8)..].join("\n"))
+        format!("{}:\n{}\n", self.library, lines[lines.len().saturating_sub(40)..].join("\n"))
     }
 }
 

@@ -6,6 +6,7 @@
 //! The members are `clients/python/index_member.py`, on the sources of gofka-python.
 
 use std::collections::BTreeMap;
+use std::fmt::Write;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{ChildStdout, Command, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -133,7 +134,7 @@ fn the_index_is_read_three_ways_while_a_member_of_each_is_killed() {
         write(&mut input, packages.next().expect("the index is not read before all have begun"));
         groups.iter().all(|group| !group.account().by_member.contains(&0))
     });
-    assert!(all_read, "a member reads nothing");
+    assert!(all_read, "a member reads nothing\n{}", progress(&broker, &groups));
     packages.for_each(|package| write(&mut input, package));
     drop(input);
 
@@ -149,6 +150,16 @@ fn the_index_is_read_three_ways_while_a_member_of_each_is_killed() {
     let listed = || as_owner(&broker, "group list");
     let expected = WAYS.map(|way| format!("readers-{way}\tEmpty\t{way}\n")).concat();
     assert!(eventually(LIMIT, || listed() == expected), "{}", listed());
+}
+
+/// What the members have read, and what the broker knows of them.
+fn progress(broker: &Broker, groups: &[Group]) -> String {
+    let mut report = String::new();
+    for group in groups {
+        let Account { by_member, held, .. } = *group.account();
+        writeln!(report, "{}: {by_member:?} read, holds {held:?}", group.way).expect("a string");
+    }
+    report + &as_owner(broker, "group lag") + &broker.output()
 }
 
 /// As the owner: a reader may not change its group.
